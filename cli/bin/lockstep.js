@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 
 const main = new URL('../dist/command/main.js', import.meta.url);
 if (Number.parseInt(process.versions.node, 10) < 20) {
-  console.error(`lockstep needs Node 20.19 or newer; this is ${process.version}`);
+  console.error(`lockstep requires Node 20.19 or newer, but this is ${process.version}`);
   process.exitCode = 1;
 } else if (existsSync(main)) {
   // Node 22 and later keep the compiled code between commands.
@@ -15,6 +15,6 @@ if (Number.parseInt(process.versions.node, 10) < 20) {
   await runProcess();
 } else {
   const root = fileURLToPath(new URL('../..', import.meta.url));
-  console.error(`lockstep is not built yet: run "npm ci" (or "npm run build") in ${root}`);
+  console.error(`lockstep has not been built yet: run "npm ci" (or "npm run build") in ${root}`);
   process.exitCode = 1;
 }

@@ -119,12 +119,12 @@ function hintFor(text: string, command: Command): string | undefined {
   if (/unknown option '-[^-]/.test(text)) {
     const what = command.usage().includes('command')
       ? 'the command to run'
-      : 'a key or value that begins with "-"';
+      : 'a key or value that starts with "-"';
     if (command.commands.length === 0) return `Put "--" before ${what}.`;
   }
-  if (text.includes("unknown option '--json'")) return 'For JSON, write --output json.';
+  if (text.includes("unknown option '--json'")) return 'For JSON output, use --output json.';
   if (command.name() === 'serve' && /unknown option '--(port|host)\b/.test(text))
-    return 'To choose the address: lockstep serve --listen HOST:PORT';
+    return 'To set the listen address: lockstep serve --listen HOST:PORT';
   const unknown = /unknown command '(.*?)'/.exec(text)?.[1];
   if (unknown !== undefined) {
     const valid = validCommands(command);
@@ -133,7 +133,7 @@ function hintFor(text: string, command: Command): string | undefined {
   }
   if (/^error: (missing required argument|too many arguments)/.test(text)) {
     const usage = `usage: ${['lockstep', ...pathOf(command)].join(' ')} ${command.usage()}`;
-    if (command.name() === 'put') return `${usage}\n  Put a value that contains spaces in quotes.`;
+    if (command.name() === 'put') return `${usage}\n  Quote the value if it contains spaces.`;
     const all = `\n  to select all keys: lockstep ${command.name()} '' --prefix`;
     return usage + (/missing required argument 'key'/.test(text) ? all : '');
   }

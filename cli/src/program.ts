@@ -39,13 +39,13 @@ export const version = '1.3.0';
 const defaultEndpoint = '127.0.0.1:2379';
 
 const verbs = {
-  'Reboot a fleet:': [reboot],
+  'Rolling reboots:': [reboot],
   'Locks:': lockVerbs,
   'Elections and jobs:': [elect, jobs],
-  'Settings and watches:': [...keyVerbs, ...configurationVerbs, files],
+  'Keys and configuration:': [...keyVerbs, ...configurationVerbs, files],
   'Leases:': [lease],
-  'Run the store:': [...serveVerbs, ...checkVerbs],
-  'Maintain the store:': [...clusterVerbs, snapshot, migrate, certs],
+  'Running a cluster:': [...serveVerbs, ...checkVerbs],
+  'Cluster maintenance:': [...clusterVerbs, snapshot, migrate, certs],
   'Users and roles:': [role, user, auth],
   'Help and completion:': helpVerbs,
 };
@@ -73,7 +73,9 @@ export function buildProgram(io: Io, args?: readonly string[]): Program {
   const program = new Command('lockstep');
   const context = (): Context => contextOf(program, io);
   program
-    .description('Coordination for fleets and Node services: a replicated store with watches.')
+    .description(
+      'Lockstep is a distributed coordination toolkit: locks, leader election, scheduled jobs, configuration and rolling reboots, built on a Raft key-value store with an etcd-compatible API.',
+    )
     .usage('<command> [options]')
     .configureHelp(helpLayout)
     .version(version, '-V, --version', 'print the version')
@@ -81,19 +83,22 @@ export function buildProgram(io: Io, args?: readonly string[]): Program {
     .helpCommand(false)
     .option(
       '--endpoints <list>',
-      `endpoints of the cluster, comma-separated host:port, or srv://DOMAIN (LOCKSTEP_ENDPOINTS, or ${defaultEndpoint})`,
+      `host:port,... or srv://DOMAIN (LOCKSTEP_ENDPOINTS; default: ${defaultEndpoint})`,
     )
     // For scripts of etcdctl; --endpoints accepts the same as srv://DOMAIN/NAME.
     .addOption(new Option('--discovery-srv <domain>').hideHelp())
     .addOption(new Option('--discovery-srv-name <name>').hideHelp())
-    .option('--cacert <file>', 'CA certificates to verify members; enables TLS (LOCKSTEP_CACERT)')
+    .option(
+      '--cacert <file>',
+      'CA certificates for verifying members; enables TLS (LOCKSTEP_CACERT)',
+    )
     .option('--cert <file>', 'client certificate (LOCKSTEP_CERT)')
-    .option('--key <file>', 'private key of --cert (LOCKSTEP_KEY)')
-    .option('--timeout <duration>', 'request timeout: 5s, 500ms, 1m', '5s')
+    .option('--key <file>', 'private key for --cert (LOCKSTEP_KEY)')
+    .option('--timeout <duration>', 'request timeout, such as 500ms or 1m', '5s')
     .option('--user <name>', 'user, as NAME or NAME:PASSWORD (LOCKSTEP_USER)')
-    .option('--token <token>', 'token of an earlier login, instead of --user')
+    .option('--token <token>', 'auth token from an earlier login, instead of --user')
     .addOption(
-      new Option('-w, --output <format>', 'simple, json, or table if the command supports it')
+      new Option('-w, --output <format>', 'output format: simple, json or, where supported, table')
         .choices(['simple', 'json', 'table'])
         .default('simple'),
     );
@@ -109,14 +114,14 @@ export function buildProgram(io: Io, args?: readonly string[]): Program {
 }
 
 const firstSteps = `
-# start a member; run the other commands in another shell
+# start a single-member cluster, then use it from another shell
 lockstep serve
 lockstep put hello world
 lockstep get hello`;
 
 const furtherHelp = `
-"lockstep help commands" lists all commands. Each has its own help, such as "lockstep put --help".
-For scripts, see "lockstep help environment" and "lockstep help exit-codes".`;
+Run "lockstep help commands" to list all commands, or "lockstep COMMAND --help" for details on one.
+For scripting, see "lockstep help environment" and "lockstep help exit-codes".`;
 
 interface GivenEndpoints {
   readonly given: string;
@@ -132,7 +137,7 @@ function givenEndpoints(
   const name = discoverySrvName ?? env.LOCKSTEP_DISCOVERY_SRV_NAME;
   if (endpoints !== undefined) {
     if (discoverySrv === undefined) return { given: endpoints, from: '--endpoints' };
-    throw new UsageError('--endpoints and --discovery-srv exclude each other');
+    throw new UsageError('--endpoints and --discovery-srv cannot be used together');
   }
   if (discoverySrv !== undefined)
     return { given: inDns(discoverySrv, name), from: '--discovery-srv' };
@@ -166,7 +171,7 @@ function contextOf(command: Command, io: Io): Context {
   const shared = { ...options, endpoints: endpointsFrom?.startsWith('--') ? given : undefined };
   if (named.length === 0) {
     throw new UsageError(
-      `${endpointsFrom} has no endpoint; use host:port, for example ${defaultEndpoint}`,
+      `${endpointsFrom} contains no endpoints; use host:port, for example ${defaultEndpoint}`,
     );
   }
   return {

@@ -17,7 +17,7 @@ async function start(t: TestContext): Promise<At> {
 }
 
 const disabled =
-  'lockstep: authentication is not enabled: every client has all permissions until "lockstep auth enable"\n';
+  'lockstep: authentication is not enabled: every client has full access until you run "lockstep auth enable"\n';
 
 function assertWarns({ stdout, stderr, exitCode }: Outcome, printed: string): void {
   assert.deepEqual([stdout.toString(), stderr, exitCode], [printed, disabled, 0]);
@@ -37,7 +37,7 @@ test('a login warns once while authentication is not enabled', async (t) => {
 test('auth, user and role commands have the same output as etcdctl', async (t) => {
   const at = await start(t);
   assertPrints(await at('auth status'), 'Authentication Status: false\nAuthRevision: 1\n');
-  assertEnds(await at('auth enable'), 1, /root user does not exist\n {2}create the user: /);
+  assertEnds(await at('auth enable'), 1, /root user does not exist\n {2}create it with "/);
   assertPrints(await at('user add root', { input: 'secret\nmore' }), 'User root created\n');
   assertPrints(await at('user add ada:a:b'), 'User ada created\n');
   assertPrints(await at('user add system:node --no-password'), 'User system:node created\n');
@@ -66,7 +66,7 @@ test('auth, user and role commands have the same output as etcdctl', async (t) =
   assertEnds(
     await at('get b', { env }),
     1,
-    /permission denied; .* the right to read "b"\n {2}"lockstep user get NAME"/,
+    /permission denied; .* the right to read "b"\n {2}run "lockstep user get NAME"/,
   );
   assertPrints(await at('user list --user root:secret', { env }), 'ada\ncert\nroot\n');
   assertPrints(await at('role list --user root:secret'), 'ops\nroot\n');
@@ -77,12 +77,12 @@ test('auth, user and role commands have the same output as etcdctl', async (t) =
   assertEnds(
     await at('role revoke-permission ops a', root),
     1,
-    /not granted to the role\n {2}"lock/,
+    /not granted to the role\n {2}the keys must exactly match .*"lock/,
   );
   assertEnds(await at('user delete root', root), 1, /invalid auth management/);
   assertPrints(await at('user revoke-role ada ops', root), 'Role ops is revoked from user ada\n');
   assertPrints(await at('user passwd ada', { ...root, input: 'new' }), 'Password updated\n');
-  assertEnds(await at('get a', { env }), 1, /invalid user ID or password\n {2}the user name or/);
+  assertEnds(await at('get a', { env }), 1, /invalid user ID or password\n {2}the username or/);
   assertPrints(await at('role delete ops', root), 'Role ops deleted\n');
   assertPrints(await at('user delete ada', root), 'User ada deleted\n');
   assertPrints(await at('auth disable', root), 'Authentication Disabled\n');
@@ -92,11 +92,11 @@ test('auth, user and role commands have the same output as etcdctl', async (t) =
 test('missing credentials and conflicting options are refused before a request is sent', async (t) => {
   const at = await start(t);
   for (const [line, stderr, env] of [
-    ['get a --user ada', /the password of ada is missing: set LOCKSTEP_PASSWORD/, {}],
-    ['get a --user :x', /--user has no name/, {}],
+    ['get a --user ada', /no password given for ada: set LOCKSTEP_PASSWORD/, {}],
+    ['get a --user :x', /--user is missing a name/, {}],
     ['get a --user ada:a --token t', /--token and --user cannot be used together/, {}],
-    ['get a', /the password of ada is missing/, { LOCKSTEP_USER: 'ada' }],
-    ['user add ada', /the password of ada is missing: give --new-user-password, or write/, {}],
+    ['get a', /no password given for ada/, { LOCKSTEP_USER: 'ada' }],
+    ['user add ada', /no password given for ada: use --new-user-password, or pass/, {}],
     [
       'user add ada --new-user-password a --no-password',
       /--no-password and a password cannot be used together/,
@@ -158,7 +158,7 @@ test('an authorization error without --user explains that the client certificate
     LOCKSTEP_CERT: certificate.certFile,
     LOCKSTEP_KEY: certificate.keyFile,
   };
-  const hint = /\n {2}without --user, the user name is the common name of the client certificate/;
+  const hint = /\n {2}without --user, the client certificate's common name is used as the username/;
   for (const line of ['get a', 'alarm disarm', 'lock nightly -- true']) {
     assert.match((await lockstep(line.split(' '), { env })).stderr, hint, line);
   }
@@ -166,7 +166,7 @@ test('an authorization error without --user explains that the client certificate
   assertEnds(
     named,
     1,
-    /user name not found\n {2}"lockstep user list" prints the existing users\n$/,
+    /user name not found\n {2}run "lockstep user list" to see the existing users\n$/,
   );
 });
 
@@ -180,6 +180,6 @@ test('an empty password, as from an unset variable, is refused', async () => {
       input: '\n',
     });
     assert.equal(exitCode, 1);
-    assert.match(stderr, /password of \w+ is empty/);
+    assert.match(stderr, /password for \w+ is empty/);
   }
 });

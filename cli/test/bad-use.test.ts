@@ -18,40 +18,43 @@ const invalidArguments: Readonly<Record<string, readonly BadUse[]>> = {
     ['--listen', "option '--listen <host:port>' argument missing"],
     ['--listen x', /--listen is not host:port; use host:port, for example 127\.0\.0\.1:2379/],
     ['--heartbeat-ms 0', /--heartbeat-ms must be a whole number from 10 to 60000 \(given: "0"\)/],
-    ['--config /nowhere.yaml', /cannot read the configuration \/nowhere\.yaml: .*no such file/],
+    [
+      '--config /nowhere.yaml',
+      /cannot read the configuration file \/nowhere\.yaml: .*no such file/,
+    ],
     [
       '--config /dev/null',
-      /\/dev\/null is invalid: it is empty: write the settings, or omit --config/,
+      /\/dev\/null is invalid: the file is empty: add your settings, or omit --config/,
     ],
-    ["--config ''", '--config is empty; it must name a file'],
+    ["--config ''", '--config is empty; it must be a file path'],
   ],
   dev: [
     ['extra', 'dev takes no arguments'],
     ['--members 2', '--members is 2; it must be 1, 3 or 5'],
     ['--members x', /--members is "x"; it must be a whole number/],
-    ['--base-port 99999', /--base-port is 99999; it must be 1 to 65530/],
+    ['--base-port 99999', /--base-port is 99999; it must be between 1 and 65530/],
   ],
   put: [
     ['', /missing required argument 'key'\n {2}usage: lockstep put \[options\] <key> \[value\]/],
     [
       'a b c',
-      /put takes at most 2 arguments; got 3\n.*\n {2}Put a value that contains spaces in quotes\./,
+      /put takes at most 2 arguments; got 3\n.*\n {2}Quote the value if it contains spaces\./,
     ],
     ["'' b", /key is not provided; .*\n {2}a key must not be empty/],
     ['a b --prefix', "unknown option '--prefix'"],
-    ['a b --lease x', '--lease is "x"; it must be a 64-bit whole number'],
+    ['a b --lease x', '--lease is "x"; it must be a 64-bit integer'],
     [
       'a b --lease 9',
-      /requested lease not found\n {2}"lockstep lease list" prints the existing leases/,
+      /requested lease not found\n {2}run "lockstep lease list" to see the existing leases/,
     ],
     ['a b --ignore-value', 'a value and --ignore-value cannot be used together'],
     [
       'a --ignore-value',
-      /key not found\n {2}--ignore-value and --ignore-lease need an existing key/,
+      /key not found\n {2}--ignore-value and --ignore-lease require an existing key/,
     ],
     ['a b --lease 1 --ignore-lease', /--lease and --ignore-lease cannot be used together/],
     ['a b -w table', '"put" does not support --output table; use simple or json'],
-    ['-a b', /unknown option '-a'\n {2}Put "--" before a key or value that begins with "-"\./],
+    ['-a b', /unknown option '-a'\n {2}Put "--" before a key or value that starts with "-"\./],
   ],
   import: [
     ['a', /missing required argument 'prefix'\n {2}usage: lockstep import \[options\]/],
@@ -83,7 +86,7 @@ const invalidArguments: Readonly<Record<string, readonly BadUse[]>> = {
   'schema delete': [['', "missing required argument 'prefix'"]],
   erase: [
     ['', "missing required argument 'key'"],
-    ['a', 'nothing was erased; this cannot be undone, so add --yes'],
+    ['a', 'nothing was erased: erasing cannot be undone, so add --yes to confirm'],
   ],
   history: [
     ['', "missing required argument 'key'"],
@@ -91,18 +94,24 @@ const invalidArguments: Readonly<Record<string, readonly BadUse[]>> = {
     ['a -w table', '"history" does not support --output table; use simple or json'],
   ],
   revert: [
-    ['a', 'set one of --rev, --at and --change'],
-    ['a --rev 1 --at 2h', 'set one of --rev, --at and --change'],
+    ['a', 'specify exactly one of --rev, --at or --change'],
+    ['a --rev 1 --at 2h', 'specify exactly one of --rev, --at or --change'],
     ['a --at soon', /--at is "soon"; it must be a time such as 2h \(ago\)/],
     ['a --rev 0', '--rev is "0"; it must be a whole number, 1 or more'],
-    ['a --change 7-5', 'the end of --change is "5"; it must be a whole number, 7 or more'],
+    [
+      'a --change 7-5',
+      'the end of the --change range is "5"; it must be a whole number, 7 or more',
+    ],
     ['a --at 2026-11-31', /--at is "2026-11-31"/],
   ],
   export: [
     ['', "missing required argument 'prefix'"],
-    ['a b.toml', 'the name of b.toml does not tell its format: set --format to json, yaml or env'],
+    [
+      'a b.toml',
+      'cannot infer the format of b.toml from its name: set --format to json, yaml or env',
+    ],
     ['a --upcase', '--upcase requires --format env'],
-    ['a / --format json', '/ is not a regular file; without a file, the document is printed'],
+    ['a / --format json', '/ is not a regular file; omit the file to print the document instead'],
   ],
   files: [
     ['a', /missing required argument 'path'\n {2}usage: lockstep files \[options\]/],
@@ -136,7 +145,10 @@ const invalidArguments: Readonly<Record<string, readonly BadUse[]>> = {
     ['a --watch -w table', '"get --watch" does not support --output table; use simple or json'],
     ['a --timeout never', '--timeout is "never"; it must be a duration such as 5s, 500ms or 1m'],
     ['a --timeout 0', '--timeout is "0"; it must be a duration such as 5s, 500ms or 1m'],
-    ['a --endpoints ,', '--endpoints has no endpoint; use host:port, for example 127.0.0.1:2379'],
+    [
+      'a --endpoints ,',
+      '--endpoints contains no endpoints; use host:port, for example 127.0.0.1:2379',
+    ],
     [
       "a --endpoints 'a b'",
       /the endpoint "a b" is not a valid address: write host:port, for example/,
@@ -156,7 +168,7 @@ const invalidArguments: Readonly<Record<string, readonly BadUse[]>> = {
   txn: [
     ['extra', 'txn takes no arguments'],
     ['--file x', "unknown option '--file'"],
-    ['', /the input ended in the compares: end each of the three sections/],
+    ['', /unexpected end of input in the compares: terminate each of the three sections/],
     ['-w table', '"txn" does not support --output table; use simple or json'],
   ],
   watch: [
@@ -183,26 +195,29 @@ const invalidArguments: Readonly<Record<string, readonly BadUse[]>> = {
     ['5 6', 'grant takes at most 1 argument; got 2'],
     ['10s', 'the TTL is "10s"; it must be a whole number of seconds'],
     ['-5', 'the TTL is "-5"; it must be a whole number of seconds'],
-    ['0', 'the TTL is 0; it must be 1 second or more'],
-    ['5 --id x', '--id is "x"; it must be a 64-bit whole number'],
+    ['0', 'the TTL is 0; it must be at least 1 second'],
+    ['5 --id x', '--id is "x"; it must be a 64-bit integer'],
     ['5 -w table', '"lease grant" does not support --output table; use simple or json'],
   ],
   'lease keep-alive': [
     ['', "missing required argument 'id'"],
-    ['x', 'the lease is "x"; it must be a 64-bit whole number'],
-    ['9 --once', /lease 9 does not exist .*\n {2}"lockstep lease list" prints the existing leases/],
+    ['x', 'the lease is "x"; it must be a 64-bit integer'],
+    [
+      '9 --once',
+      /lease 9 does not exist .*\n {2}run "lockstep lease list" to see the existing leases/,
+    ],
     ['9 -w table', '"lease keep-alive" does not support --output table; use simple or json'],
   ],
   'lease timetolive': [
     ['', "missing required argument 'id'"],
     ['7 8', 'timetolive takes at most 1 argument; got 2'],
-    ['x', 'the lease is "x"; it must be a 64-bit whole number'],
+    ['x', 'the lease is "x"; it must be a 64-bit integer'],
   ],
   'lease list': [['extra', 'list takes no arguments']],
   'lease revoke': [
     ['', "missing required argument 'id'"],
-    ['beef', /the lease is "beef"; .*; for hexadecimal write 0xbeef/],
-    ['9', /requested lease not found\n {2}"lockstep lease list" prints the existing leases/],
+    ['beef', /the lease is "beef"; .*; for hexadecimal, use 0xbeef/],
+    ['9', /requested lease not found\n {2}run "lockstep lease list" to see the existing leases/],
     ['9 -w table', '"lease revoke" does not support --output table; use simple or json'],
   ],
   lock: [
@@ -221,11 +236,11 @@ const invalidArguments: Readonly<Record<string, readonly BadUse[]>> = {
     ['a --grace x -- true', '--grace is "x"; it must be a duration such as 5s, 500ms or 1m'],
     [
       'a --grace 5s -- true',
-      /--grace 5s does not fit into --ttl 10: .*; give --ttl 13 or more, or --grace 4000ms or less/,
+      /--grace 5s is too long for --ttl 10: .*\. Use --ttl 13 or more, or --grace 4000ms or less/,
     ],
     [
       'a --ttl 2 --grace 501ms -- true',
-      /does not fit .* --ttl 3 or more, or --grace 500ms or less/,
+      /is too long for .* --ttl 3 or more, or --grace 500ms or less/,
     ],
     ['a -w table', '"lock" does not support --output table; use simple or json'],
     ['a -w json -- true', /--output json cannot be used with a command/],
@@ -264,12 +279,15 @@ const invalidArguments: Readonly<Record<string, readonly BadUse[]>> = {
     ['', /missing required argument 'name'\n.*usage: lockstep elect .* \[-- command\.\.\.\]\n/],
     ["'' x", 'the name "" is empty'],
     ['a.candidates x', /the name "a\.candidates" ends with "\.candidates"/],
-    ['a', 'missing value of the candidate; to only print the leader, use --listen'],
-    ['a -- true', 'missing value of the candidate; to only print the leader, use --listen'],
+    ['a', 'missing candidate value; to watch the election without campaigning, use --listen'],
+    [
+      'a -- true',
+      'missing candidate value; to watch the election without campaigning, use --listen',
+    ],
     ['a x sleep 5', 'unexpected argument "sleep"; put "--" before a command'],
     ['a x --', 'a command must follow "--"'],
-    ['a x --listen', '--listen takes no value and no command'],
-    ['a --listen -- true', '--listen takes no value and no command'],
+    ['a x --listen', '--listen does not take a value or a command'],
+    ['a --listen -- true', '--listen does not take a value or a command'],
     ['a x --priority high', '--priority is "high"; it must be a whole number'],
     ['a x --priority 1.5', '--priority is "1.5"; it must be a whole number'],
     ['a x --ttl 1 -- true', '--ttl is "1"; it must be a whole number of seconds, 2 or more'],
@@ -279,11 +297,11 @@ const invalidArguments: Readonly<Record<string, readonly BadUse[]>> = {
     ['a x -w json -- true', /--output json cannot be used with a command/],
   ],
   inspect: [
-    ['', /^Usage: lockstep inspect [\s\S]*lock <name> +print the holder and waiters of a lock/],
+    ['', /^Usage: lockstep inspect [\s\S]*lock <name> +show a lock's holder and waiters/],
     ['foo', /unknown command 'foo'\n {2}valid commands are lock, rwlock, semaphore, election/],
   ],
   jobs: [
-    ['a b', /"a" is not run, pause, resume or remove/],
+    ['a b', /unknown action "a": expected run, pause, resume or remove/],
     ['run a b', 'jobs takes at most 2 arguments; got 3'],
     ['pause a -w table', /does not support --output table/],
   ],
@@ -414,7 +432,7 @@ const invalidArguments: Readonly<Record<string, readonly BadUse[]>> = {
   ],
   certs: [['foo', /unknown command 'foo'/]],
   'certs dev': [
-    ['--hosts a:1', /--hosts has "a:1", which is not a host name or IP address/],
+    ['--hosts a:1', /--hosts contains "a:1", which is not a hostname or IP address/],
     ['x', 'dev takes no arguments'],
   ],
   compact: [
@@ -424,7 +442,7 @@ const invalidArguments: Readonly<Record<string, readonly BadUse[]>> = {
     ['0', 'the revision is "0"; it must be a whole number, 1 or more'],
     [
       '99',
-      /required revision is a future revision\n {2}"lockstep status" prints the current revision/,
+      /required revision is a future revision\n {2}run "lockstep status" to see the current revision/,
     ],
     ['1 -w table', '"compact" does not support --output table; use simple or json'],
   ],
@@ -442,7 +460,7 @@ const invalidArguments: Readonly<Record<string, readonly BadUse[]>> = {
   help: [
     [
       'foo',
-      /no help for "foo"; valid topics are commands, exit-codes, environment, and each command/,
+      /no help for "foo"; valid topics are commands, exit-codes, environment, or any command/,
     ],
     ['lease foo', /no help for "lease foo"; valid commands are grant, keep-alive/],
     ['put x', 'no help for "put x"; put has no subcommands'],

@@ -76,15 +76,15 @@ test('certs dev changes nothing if one of the files already exists', async (t) =
   writeFileSync(join(dir, 'peer-key.pem'), 'precious');
   const { exitCode, stderr } = await lockstep(['certs', 'dev', '--dir', dir]);
   assert.equal(exitCode, 1);
-  assert.match(stderr, /already has peer-key\.pem: choose another --dir/);
+  assert.match(stderr, /already contains peer-key\.pem: choose another --dir/);
   assert.deepEqual(readdirSync(dir), ['peer-key.pem']);
   assert.equal(readFileSync(join(dir, 'peer-key.pem'), 'utf8'), 'precious');
 });
 
 for (const [flags, expected] of [
-  [['--hosts', 'a.example:2379'], /--hosts has "a\.example:2379".*omit ports and schemes/],
-  [['--hosts', ' ,'], /--hosts has no host/],
-  [['--client', ''], /--client must have 1 to 64 characters/],
+  [['--hosts', 'a.example:2379'], /--hosts contains "a\.example:2379".*omit ports and schemes/],
+  [['--hosts', ' ,'], /--hosts is empty/],
+  [['--client', ''], /--client must be 1 to 64 characters long/],
 ] as const) {
   test(`certs dev refuses the invalid option ${flags.join(' ')}`, async (t) => {
     const { exitCode, stderr } = await lockstep([

@@ -28,11 +28,11 @@ test('get says that it found nothing only on a terminal, and exits with 0', asyn
   const env = { LOCKSTEP_ENDPOINTS: member.address };
   const terminal = { env, columns: 80, errorIsTerminal: true };
   for (const [args, said] of [
-    [['a'], /^lockstep: the key "a" does not exist\n$/],
-    [['config/'], /does not exist; for the keys that begin with it, add --prefix\n$/],
-    [['config/', '--prefix'], /no key begins with "config\/"/],
-    [['', '--prefix'], /the store has no keys/],
-    [['a', 'b'], /the range has no keys/],
+    [['a'], /^lockstep: key "a" does not exist\n$/],
+    [['config/'], /does not exist; to treat it as a prefix, add --prefix\n$/],
+    [['config/', '--prefix'], /no keys start with "config\/"/],
+    [['', '--prefix'], /the store is empty/],
+    [['a', 'b'], /no keys in this range/],
   ] as const) {
     assertEnds(await lockstep(['get', ...args], terminal), 0, said);
     // As in `value=$(lockstep get a)`, typed on a terminal.
@@ -52,7 +52,7 @@ test('del and watch of a folder without --prefix say so, only on a terminal', as
   const created = member.next('watch.create');
   const watch = startLockstep(['watch', 'config/'], terminal);
   await created;
-  await watch.said('only the key "config/"; for the keys that begin with it, add --prefix');
+  await watch.said('only the key "config/"; to treat it as a prefix, add --prefix');
   watch.stop('SIGINT');
   await watch.done;
 });
@@ -163,7 +163,7 @@ test('status prints the members that answer, and exits with 2 if one does not', 
   const outcome = await lockstep(['status', '--endpoints', endpoints, '--timeout', '1s']);
   assert.equal(outcome.exitCode, 2);
   assert.match(outcome.stdout.toString(), /m1/);
-  assert.match(outcome.stderr, new RegExp(`no member answers at ${gone.address}:`));
+  assert.match(outcome.stderr, new RegExp(`no member is responding at ${gone.address}:`));
 });
 
 test('health exits with 1 if an endpoint is unhealthy', async (t) => {
@@ -203,9 +203,12 @@ test('health --cluster fails if another member or cluster answers at the address
     return `${exitCode} ${stdout.toString().split('\n')[1]}`;
   };
   assert.match(await check(two), /^0 .* is healthy/);
-  assert.match(await check(one), /^1 .* another member answers at the address of the member m2/);
+  assert.match(
+    await check(one),
+    /^1 .* a different member is responding at the address of member m2/,
+  );
   two.clusterId = '78';
-  assert.match(await check(two), /^1 .* another cluster answers/);
+  assert.match(await check(two), /^1 .* a different cluster is responding/);
 });
 
 test('move-leader accepts the name of a member, and lists the members if the name is unknown', async (t) => {
@@ -215,7 +218,10 @@ test('move-leader accepts the name of a member, and lists the members if the nam
   t.after(() => Promise.all([one.stop(), two.stop()]));
   one.memberAddresses = [one.address, two.address];
   const endpoints = ['--endpoints', one.address];
-  assertPrints(await lockstep(['move-leader', 'm2', ...endpoints]), 'leadership moved to m2 (2)\n');
+  assertPrints(
+    await lockstep(['move-leader', 'm2', ...endpoints]),
+    'leadership transferred to m2 (2)\n',
+  );
   assert.equal(one.leaderId, '2');
   assertEnds(
     await lockstep(['move-leader', 'm9', ...endpoints]),
@@ -239,7 +245,7 @@ test('put exits with 2 and prints a next step when no member answers', async (t)
   assertEnds(
     outcome,
     2,
-    /no member answers at .*: start one with "lockstep serve", or set --endpoints/,
+    /no member is responding at .*: start one with "lockstep serve", or set --endpoints/,
   );
 });
 
@@ -264,7 +270,7 @@ test('lockstep exits with 1 and prints a next step for invalid arguments', async
     [['get', 'a', '--prefx'], /unknown option '--prefx'\n\(Did you mean --prefix\?\)/],
     [
       ['put', 'a', '-x'],
-      /unknown option '-x'\n {2}Put "--" before a key or value that begins with "-"/,
+      /unknown option '-x'\n {2}Put "--" before a key or value that starts with "-"/,
     ],
     [['lock', 'nightly', 'ls', '-l'], /Put "--" before the command to run/],
     [['version'], /lockstep --version/],
@@ -273,7 +279,7 @@ test('lockstep exits with 1 and prints a next step for invalid arguments', async
     [['get', 'a', '--rev', 'new'], /--rev is "new"; it must be a whole number/],
     [['get', 'a', '--consistency', 'x'], /Allowed choices are l, s/],
     [['get', 'a', '--timeout', 'never'], /--timeout is "never"; it must be a duration such as 5s/],
-    [['get', 'a', '--endpoints', ','], /--endpoints has no endpoint/],
+    [['get', 'a', '--endpoints', ','], /--endpoints contains no endpoints/],
     [['get', 'a', '--endpoints', 'a b'], /the endpoint "a b" is not a valid address/],
     [['put', 'a', 'b', '-w', 'table'], /"put" does not support --output table/],
     [['get', 'a', 'b', '--prefix'], /cannot be used together/],
@@ -282,7 +288,7 @@ test('lockstep exits with 1 and prints a next step for invalid arguments', async
       ['serve', '--listen', 'x', '--name', 'a b'],
       /--name must be [\s\S]*--listen is not host:port/,
     ],
-    [['serve', '--config', '/nowhere.yaml'], /cannot read the configuration \/nowhere\.yaml/],
+    [['serve', '--config', '/nowhere.yaml'], /cannot read the configuration file \/nowhere\.yaml/],
     [['dev', '--members', '9'], /--members is 9; it must be 1, 3 or 5/],
   ] as const) {
     assertEnds(await lockstep(args), 1, expected);

@@ -108,6 +108,10 @@ test('copy and rename refuse a target of --exact that looks like a folder', asyn
 test('copy of a key without --exact names that option', async (t) => {
   const { member, run } = await start(t);
   member.put('a/b', '1');
-  assertEnds(await run('copy', 'a/b', 'a/c', '--yes'), 1, /for the key a\/b, add --exact/);
+  assertEnds(
+    await run('copy', 'a/b', 'a/c', '--yes'),
+    1,
+    /to select the key a\/b instead, add --exact/,
+  );
   assert.doesNotMatch((await run('copy', 'a', 'c', '--yes')).stderr, /--exact/);
 });

@@ -35,7 +35,7 @@ describe('del', () => {
     const { stderr } = await lockstep(['del', 'large/', '--prefix', '--prev-kv'], {
       env: member.env,
     });
-    assert.match(stderr, /has run, but its keys and values are too large/);
+    assert.match(stderr, /was applied, but the returned keys and values are too large/);
   });
 
   test('does not ask a script, after --yes, or about a key or a named prefix', async () => {

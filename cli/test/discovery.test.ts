@@ -27,10 +27,10 @@ test('commands find the members by --discovery-srv or its variable', async (t) =
     'a\n1\n',
   );
   assert.match(await output(['endpoint', 'health'], variable), /^127\.0\.0\.1:\d+ is healthy/);
-  assert.match(await output(['get', 'a', ...flags, '--endpoints', 'b']), /exclude each other/);
+  assert.match(await output(['get', 'a', ...flags, '--endpoints', 'b']), /cannot be used together/);
   assert.match(
     await output(['get', 'a', '--discovery-srv', 'example.org', '--timeout', '300ms']),
-    /no member answers at srv:\/\/example\.org: .*\n.*no SRV record _etcd-client\._tcp\.example\.org/,
+    /no member is responding at srv:\/\/example\.org: .*\n.*no SRV record _etcd-client\._tcp\.example\.org/,
   );
 });
 
@@ -40,7 +40,7 @@ test('serve has its own meaning of --discovery-srv', async () => {
     ...['--discovery-srv', 'example.com', '--discovery-srv-name=blue'],
   ]);
   assert.equal(stderr, '');
-  assert.match(stdout.toString(), /find its cluster by the DNS records of example\.com/);
+  assert.match(stdout.toString(), /discover its cluster through the DNS records for example\.com/);
   const help = (await lockstep(['serve', '--help'])).stdout.toString();
   assert.equal(help.match(/--discovery-srv /g)?.length, 1);
 });

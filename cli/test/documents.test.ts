@@ -89,7 +89,7 @@ test('revert names the keys beside its folder, and undoes no change whose key wa
   for (const key of ['web/a', 'web/a', 'web-eu/a']) member.put(key, `${member.store.revision}`);
   assert.match(
     (await run('revert', 'web', '--rev', '2', '--dry-run')).stderr,
-    /not in the folder web\/: web-eu\/a/,
+    /skipping keys outside the folder web\/: web-eu\/a/,
   );
   const { exitCode, stderr } = await run('revert', 'web', '--change', '2', '--yes');
   assert.match(stderr, /changed again: web\/a/);
@@ -120,12 +120,12 @@ test('a section fills in an empty default, and a mistyped prefix beside defaults
     proxy: { port: 1 },
   });
   const good = readFileSync(path, 'utf8');
-  assertEnds(await files('wbe'), 1, /"wbe\/"; the files stay as they are/);
+  assertEnds(await files('wbe'), 1, /"wbe\/"; leaving the files unchanged/);
   assert.equal(readFileSync(path, 'utf8'), good);
   rmSync(path);
   assert.match(
     (await files('wbe')).stderr,
-    /no key begins with "wbe\/", so only the defaults are written/,
+    /no keys found under "wbe\/", so only the defaults are written/,
   );
   await pipe('yaml', 'proxy: 1', 'common', '--yes');
   assert.equal((await files('wbe')).exitCode, 0);
@@ -200,7 +200,7 @@ test('text from JSON does not take the place of a word without quotes', async (t
 test('put warns if its input is empty', async (t) => {
   const { run } = await start(t);
   const { exitCode, stderr } = await run('put', 'a');
-  assert.match(stderr, /the input is empty/);
+  assert.match(stderr, /standard input is empty/);
   assert.deepEqual([exitCode, (await run('put', 'a', '')).stderr], [0, '']);
 });
 
@@ -266,7 +266,10 @@ test('with --keys-only, a refusal quotes nothing of the file', async (t) => {
 test('revert selects no other folder, and all keys only if asked in words', async (t) => {
   const { run, pipe } = await start(t);
   await pipe('json', '{"c": "blue"}', 'web-eu', '--yes');
-  assert.match((await run('revert', 'web', '--rev', '1', '--yes')).stderr, /is in another folder/);
+  assert.match(
+    (await run('revert', 'web', '--rev', '1', '--yes')).stderr,
+    /is in a different folder/,
+  );
   assert.match((await run('revert', '', '--rev', '1', '--yes')).stderr, /add --all-keys/);
   assert.match(
     (await run('revert', 'typo/', '--change', '2', '--yes')).stderr,
@@ -580,7 +583,7 @@ test('an env file has a variable that can run code only if the user permits its 
     await run('export', 'n', ...permit('NODE_OPTIONS', 'LD_PRELOAD')),
     `LD_PRELOAD=x.so\n${line}`,
   );
-  assertEnds(await run('export', 'n', ...permit('A,B')), 1, /must be one name/);
+  assertEnds(await run('export', 'n', ...permit('A,B')), 1, /must be a single variable name/);
   assertEnds(await run('export', 'n', '--permit-variable=PATH'), 1, /requires --format env/);
 });
 

@@ -59,7 +59,7 @@ describe('elect and inspect election', () => {
     const late = await at('elect', name, 'y', '--wait', '50ms', '--', 'true');
     assert.deepEqual(
       [late.stderr, late.exitCode],
-      [`lockstep: not elected as leader of "${name}" within 50ms\n`, 121],
+      [`lockstep: not elected leader of "${name}" within 50ms\n`, 121],
     );
     await member.client.delete({ prefix: `${name}/` });
     const { stderr, exitCode } = await leading.done;
@@ -108,14 +108,14 @@ describe('elect and inspect election', () => {
       assert.deepEqual([stderr, exitCode], ['', 0]);
       return stdout.toString();
     };
-    assert.equal(await show(), `nobody leads "${name}"\n`);
+    assert.equal(await show(), `"${name}" has no leader\n`);
     assert.deepEqual(JSON.parse(await show('-w', 'json')), { name, leader: null, waiting: [] });
     assert.match(await show('-w', 'table'), /no leader/);
     await leads(t, name, 'alice\u001b[2J');
     const { lease } = await rawCandidate(member.client, name, 'bob:1');
     const text = await show();
     assert.match(text, new RegExp(`^"${name}" is led by alice\\\\x1b\\[2J\n {2}token \\d+, lease`));
-    assert.match(text, / {2}it proposes: alice\\x1b\[2J\n1 waiting, in line:\n/);
+    assert.match(text, / {2}value: alice\\x1b\[2J\n1 waiting, in queue order:\n/);
     assert.match(text, new RegExp(`the owner of lease ${lease}, token \\d+, .*priority 0\n$`));
     const table = (await show('-w', 'table')).replace(/ +/g, ' ');
     assert.match(table, /│ place │ identity │ value │ priority │ token │ lease │ since │/);

@@ -109,9 +109,9 @@ test('files runs a failed command again, at the latest at the next start', async
   member.put('config/a', '1');
   const failed = await run(app, '--once', ...hook);
   assert.equal(failed.exitCode, 4);
-  assert.match(failed.stderr, /the command failed after a change of files: exit code 1/);
+  assert.match(failed.stderr, /the command failed after the files changed: exit code 1/);
   const retrying = follow(app, '--once', '--retry', ...hook);
-  await retrying.said('next attempt in 250 ms');
+  await retrying.said('retrying in 250 ms');
   writeFileSync(join(home, 'up'), '');
   assert.equal((await retrying.done).exitCode, 0);
   const runs = read(home, 'log');
@@ -177,9 +177,9 @@ test('files keep their content while the store does not answer, and follow it wh
   await member.refuse();
   const once = await run(home, '--once', '--timeout', '100ms');
   assert.equal(once.exitCode, 2);
-  assert.match(once.stderr, /the store does not answer, so the files stay as they are/);
+  assert.match(once.stderr, /the store is not responding, so the files were left unchanged/);
   const running = follow(home, '--timeout', '100ms');
-  await running.said('the files stay as they are until a member answers');
+  await running.said('leaving the files unchanged until a member responds');
   assert.equal(read(home, 'a'), 'old');
   member.put('config/a', 'new');
   await member.listenAgain();
@@ -204,13 +204,13 @@ test('files stay if the store has lost its data, and are deleted with the last k
   ]) {
     const lost = await run(...args, '--endpoints', empty.address);
     assert.equal(lost.exitCode, 1);
-    assert.match(lost.stderr, /no key begins with "config\/"; the files stay as they are/);
+    assert.match(lost.stderr, /no keys found under "config\/"; leaving the files unchanged/);
   }
   assert.deepEqual([read(home, 'a'), read(home, 'app.env')], ['3', 'a=3\n']);
   const json = [join(home, 'empty.json'), '--format', 'json', '--once'];
   for (const args of [json, json]) {
     const { exitCode, stderr } = await run(...args, '--endpoints', empty.address);
-    assert.deepEqual([exitCode, stderr], [0, 'lockstep: no key begins with "config/"\n']);
+    assert.deepEqual([exitCode, stderr], [0, 'lockstep: no keys found under "config/"\n']);
   }
   assert.equal((await run(home, '--once')).exitCode, 0);
   member.delete({ key: 'config/a' });
@@ -227,7 +227,7 @@ test('files stay if a store with another history has passed their revision, or h
   const running = follow(home, '--endpoints', `${member.address},${empty.address}`);
   await running.seen('wrote host');
   await member.stop();
-  await running.said('the files stay as they are');
+  await running.said('leaving the files unchanged');
   running.stop('SIGINT');
   await running.done;
   await using client = new Client({ endpoints: empty.address });
@@ -334,7 +334,7 @@ test('after the store has lost its data, defaults do not take the place of the o
   );
   await running.seen('wrote db');
   await member.stop();
-  await running.said('the files stay as they are');
+  await running.said('leaving the files unchanged');
   for (let count = 0; count < 9; count++) empty.put('common/db', 'localhost');
   await turn();
   assert.equal(read(home, 'db'), 'prod');
@@ -360,7 +360,7 @@ test('after the store has lost its data, the own values do not replace a file wi
   );
   await running.seen('wrote tls');
   await member.stop();
-  await running.said('no key begins with "common/"; the files stay as they are');
+  await running.said('no keys found under "common/"; leaving the files unchanged');
   assert.deepEqual([read(home, 'a'), read(home, 'tls')], ['1', '1']);
   running.stop('SIGINT');
   await running.done;
@@ -404,7 +404,7 @@ test('a command that does not end is reported', async (t) => {
   });
   const running = command.run(process.env, new Uint8Array());
   t.mock.timers.tick(30_000);
-  assert.match(said.join(), /has run for 30 s; later changes wait/);
+  assert.match(said.join(), /has been running for 30 s; further changes are on hold/);
   command.stop('SIGTERM');
   await running;
 });
@@ -521,7 +521,7 @@ test('files refuses invalid arguments', async (t) => {
     [[home, '--upcase'], /--upcase requires --format env/],
     [[home, '--nested'], /--nested requires --format json or yaml/],
     [[home, '--retry'], /--retry requires a command/],
-    [[home, '--format', 'json'], /is a directory; --format requires the name of a file/],
+    [[home, '--format', 'json'], /is a directory, but --format requires a file name/],
     [[join(home, 'a')], /a is not a directory/],
   ] as const) {
     const { exitCode, stderr } = await run(...args, '--once');
@@ -530,7 +530,7 @@ test('files refuses invalid arguments', async (t) => {
   }
   const env = { LOCKSTEP_ENDPOINTS: member.address };
   const other = await lockstep(['files', 'other/', home, '--once'], { env });
-  assert.match(other.stderr, /holds the files of the prefix "config\/": use another directory/);
+  assert.match(other.stderr, /is already synced with the prefix "config\/": use another directory/);
   assert.ok(existsSync(join(home, 'a')));
 });
 
@@ -539,7 +539,7 @@ test('files says that its command waits for a file that cannot be written', asyn
   member.putAll(['config/a', 'config/b'], 'new');
   mkdirSync(join(home, 'b'));
   const words = [home, '--once', '--', 'touch', join(home, 'reloaded')];
-  assert.match((await run(...words)).stderr, /the command does not run until all files/);
+  assert.match((await run(...words)).stderr, /the command will not run until all files/);
   assert.equal(existsSync(join(home, 'reloaded')), false);
   rmSync(join(home, 'b'), { recursive: true });
   await run(...words);

@@ -95,7 +95,7 @@ test('import --delete deletes keys without a file, but not those whose file is s
     /^\+ config\/c\n- config\/gone\n\+ config\/shared\/b\n2 keys to add, 1/,
   );
   assert.match(stderr, /^lockstep: skipped \.git, a~, link\n/);
-  assert.match(stderr, /\nlockstep: kept config\/link\/b: files of this name are skipped\n/);
+  assert.match(stderr, /\nlockstep: kept config\/link\/b: files with this name are skipped\n/);
   assert.equal(exitCode, 0);
   assert.equal((await stored()).length, 9);
   const all = await run(['--hidden', '--dry-run', '--keys-only']);
@@ -112,7 +112,7 @@ test('import --delete changes nothing after "lockstep files" has written the dir
     const { stdout, stderr } = await run(['--delete', '--dry-run', ...hidden]);
     assert.equal(`${stdout}`, 'no differences\n');
     assert.match(stderr, /kept config\/a\/b: "a" is a file\n/);
-    assert.match(stderr, /kept config\/c: there is a directory of this name\n/);
+    assert.match(stderr, /kept config\/c: a directory with this name exists\n/);
   }
 });
 
@@ -122,7 +122,7 @@ test('import --delete refuses an empty directory', async (t) => {
   assertEnds(
     await run(['--delete', '--yes']),
     1,
-    /has no files, and --delete would delete all keys/,
+    /contains no files, so --delete would delete every key/,
   );
 });
 
@@ -131,7 +131,7 @@ test('import writes only after --yes, or after a confirmation on a terminal', as
   write('a', '1');
   const shown = '+ config/a\n    + 1\n1 key to add\n';
   const refusals: readonly (readonly [CommandOptions, RegExp])[] = [
-    [{ input: 'y\n' }, /^lockstep: nothing was written: to write the changes, add --yes\n$/],
+    [{ input: 'y\n' }, /^lockstep: nothing was written; add --yes to apply the changes\n$/],
     [{ input: 'n\n', inputIsTerminal: true }, /\[y\/N\] lockstep: nothing was written\n$/],
     [{ input: '', inputIsTerminal: true }, /\[y\/N\] \nlockstep: nothing was written\n$/],
   ];
@@ -215,7 +215,10 @@ test('import lists all files that it cannot import, and writes nothing', async (
   writeFileSync(Buffer.concat([Buffer.from(`${directory}/caf`), Buffer.from([0xe9])]), '1');
   const outcome = await run(['--yes']);
   assertEnds(outcome, 1, /^lockstep: nothing was written:\n/);
-  assert.match(outcome.stderr, /large: the file has 1572864 bytes; a value can have 1572\d+\n/);
+  assert.match(
+    outcome.stderr,
+    /large: the file is 1572864 bytes, but the maximum value size is 1572\d+ bytes\n/,
+  );
   assert.match(outcome.stderr, /cannot read .*broken: no such file or directory\n/);
   assert.match(outcome.stderr, /caf\\xe9: the name is not valid UTF-8; rename the file\n/);
   assert.deepEqual(
@@ -238,7 +241,7 @@ test('import writes the values of a file to keys, after showing the differences'
   assert.equal(shown.stderr, 'lockstep: comments are not stored\n');
   write('empty.env', '');
   write('references.env', `A=1\nB="\${A}"`);
-  assert.match((await at('empty.env', '--dry-run')).stderr, /empty\.env has no values/);
+  assert.match((await at('empty.env', '--dry-run')).stderr, /empty\.env contains no values/);
   assert.match(
     (await at('references.env', '--dry-run')).stderr,
     /references .* are stored as text/,
@@ -266,13 +269,17 @@ test('import refuses a file that it cannot read whole, and says what to do', asy
   assertEnds(
     await at('a'),
     1,
-    /does not tell its format: set --format to .*, or write .*lockstep put KEY/,
+    /cannot infer the format .*: set --format to .*, or store .*lockstep put KEY/,
   );
   assertEnds(await at('a.json'), 1, /nothing was written: .*a\.json, line 2: this is not JSON/);
   write('empty.yaml', '# nothing');
-  assertEnds(await at('empty.yaml', '--delete'), 1, /has no values, and --delete would delete all/);
-  assertEnds(await at('a.json', '--hidden'), 1, /--hidden is only for directories/);
-  assertEnds(await at('', '--format', 'json'), 1, /--format is for a file/);
+  assertEnds(
+    await at('empty.yaml', '--delete'),
+    1,
+    /contains no values, so --delete would delete every/,
+  );
+  assertEnds(await at('a.json', '--hidden'), 1, /--hidden applies only to directories/);
+  assertEnds(await at('', '--format', 'json'), 1, /--format applies only to files/);
   assertEnds(await at('b'), 1, /cannot read .*b: no such file or directory/);
   rmSync(join(directory, 'a'));
   assert.equal(member.seen.length, 0);

@@ -38,8 +38,8 @@ describe('jobs', () => {
   }
 
   test('without jobs, jobs prints that there are none', async () => {
-    assert.equal(await show(), 'there are no jobs\n');
-    assert.equal(await show('mail/'), 'there is no job whose name begins with "mail/"\n');
+    assert.equal(await show(), 'no jobs found\n');
+    assert.equal(await show('mail/'), 'no jobs found with the prefix "mail/"\n');
     assert.equal(await show('-w', 'json'), '[]\n');
   });
 
@@ -79,7 +79,7 @@ describe('jobs', () => {
     await start(t, 'runner', () => {});
     assert.equal(await show('pause', 'runner'), 'runner: paused\n');
     assert.match(await show('run'), /^runner\n {2}next run: paused by .* pid \d+ since /);
-    assert.equal(await show('run', 'runner'), 'runner: run 2 has started\n');
+    assert.equal(await show('run', 'runner'), 'runner: run 2 started\n');
     assert.equal(await show('resume', 'runner'), 'runner: resumed\n');
     assert.deepEqual(JSON.parse(await show('resume', 'runner', '-w', 'json')), {
       name: 'runner',
@@ -88,7 +88,7 @@ describe('jobs', () => {
     for (const [verb, fault] of [
       ['run', /no job "x"/],
       ['pause', /no job "x"/],
-      ['stop', /"stop" is not run, pause, resume or remove/],
+      ['stop', /unknown action "stop": expected run, pause, resume or remove/],
     ] as const) {
       const { stderr, exitCode } = await member.at('jobs', verb, 'x');
       assert.match(stderr, fault);
@@ -123,10 +123,10 @@ describe('jobs', () => {
     await member.client.delete('backup.once/start');
     await member.at(...cron, 'true');
     assert.match(await show('backup'), /succeeded +run 2, on db-1.*\n.*failed +run 1/);
-    assert.match(await show('--check', 'backup'), /^no job needs attention/);
-    assert.match((await member.at('jobs', 'pause', 'backup')).stderr, /a command that cron starts/);
+    assert.match(await show('--check', 'backup'), /^no jobs need attention/);
+    assert.match((await member.at('jobs', 'pause', 'backup')).stderr, /is started by cron/);
     assert.equal(await show('remove', 'backup'), 'backup: removed\n');
-    assert.match(await show('backup'), /^there is no job/);
+    assert.match(await show('backup'), /^no jobs found/);
   });
 
   test('jobs tells users who cannot read all keys to add a prefix', async () => {
@@ -142,7 +142,7 @@ describe('jobs', () => {
     const { stderr, exitCode } = await member.at('--user', 'joe:pw', 'jobs');
     assert.match(
       stderr,
-      /permission denied; .* right to read all keys.*\n.* a prefix whose keys you may read/,
+      /permission denied; .* right to read all keys.*\n.* a prefix that you have permission to read/,
     );
     assert.equal(exitCode, 1);
     assert.match(await show('mail/', '--user', 'joe:pw'), /^mail\/send\n/);
@@ -198,6 +198,6 @@ describe('jobs', () => {
     assert.match(await show('wide', '--user', 'joe:pw'), /failed: exit code 3/);
     const { exitCode, stderr } = await run('tight');
     assert.equal(exitCode, 3);
-    assert.match(stderr, /the result may be missing in the history/);
+    assert.match(stderr, /the result may be missing from the job's history/);
   });
 });

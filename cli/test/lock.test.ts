@@ -42,7 +42,7 @@ describe('lock and inspect lock', () => {
       const { holder } = JSON.parse(shown.toString());
       assert.equal(holder.identity, 'me');
       holding.stop('SIGTSTP');
-      await holding.said('Ctrl-Z is ignored');
+      await holding.said('ignoring Ctrl-Z');
       holding.stop(signal);
       const { stdout, exitCode } = await holding.done;
       assert.deepEqual([stdout.toString(), exitCode], [`${holder.key}\n`, 0]);
@@ -56,7 +56,7 @@ describe('lock and inspect lock', () => {
     holding.stop('SIGINT');
     assert.match(
       String((await holding.done).stderr),
-      /named "\.\/backup\.sh"; .* put a name before/,
+      /named "\.\/backup\.sh"; .* put a lock name before/,
     );
   });
 
@@ -77,10 +77,14 @@ describe('lock and inspect lock', () => {
     assertEnds(
       tried,
       121,
-      /^lockstep: the lock "lock-\d+" is not free: host-1\\x1b\[2J holds it\n$/,
+      /^lockstep: the lock "lock-\d+" is not available: host-1\\x1b\[2J holds it\n$/,
     );
     const waited = await at('lock', name, '--wait', '50ms', '--', 'true');
-    assertEnds(waited, 121, /^lockstep: the lock "lock-\d+" was not free within 50ms: host-1/);
+    assertEnds(
+      waited,
+      121,
+      /^lockstep: the lock "lock-\d+" did not become available within 50ms: host-1/,
+    );
     assert.equal(await entryCount(name), 1, 'both have left the queue');
   });
 
@@ -122,9 +126,9 @@ describe('lock and inspect lock', () => {
     assertEnds(
       nested,
       125,
-      /cannot be acquired: this process already runs under it .*\n {2}the command was not run/,
+      /cannot be acquired: this process is already running under it .*\n {2}the command was not run/,
     );
-    assertEnds(await lockstep(['lock', name], under), 1, /would wait for itself/);
+    assertEnds(await lockstep(['lock', name], under), 1, /would deadlock/);
     // Other locks can be acquired, and the same lock after its release.
     assert.equal((await lockstep(['lock', newName(), '--', 'true'], under)).exitCode, 0);
     await member.client.delete(key);
@@ -141,7 +145,8 @@ describe('lock and inspect lock', () => {
       at('lock', name, '--once-within', '1m', '--identity', 'host-1\n', '--', ...command);
     const codes = (await Promise.all([start(), start(), start()])).map(({ exitCode }) => exitCode);
     assert.deepEqual(codes.sort(), [0, 0, 3]);
-    const said = /^lockstep: the command was not run: host-1\\n started it within the last 1m\n$/;
+    const said =
+      /^lockstep: skipped the command: host-1\\n already started it within the last 1m\n$/;
     assertEnds(await start(), 0, /^$/);
     const atTerminal = { env: member.env, errorIsTerminal: true };
     assertEnds(
@@ -181,7 +186,7 @@ describe('lock and inspect lock', () => {
     });
     await untilEntryCount(name, 2);
     await member.client.put(`${name}.once/start`, 'host-1');
-    assertEnds(await waiting.done, 0, /host-1 started it/);
+    assertEnds(await waiting.done, 0, /host-1 already started it/);
     assert.equal(await entryCount(name), 1);
     // Also if the lock is held, and would not be waited for.
     assertEnds(await at('lock', name, '--try', '--once-within', '1m', '--', 'false'), 0, /^$/);
@@ -194,9 +199,9 @@ describe('lock and inspect lock', () => {
     writeFileSync(join(directory, 'plain'), '#!/bin/sh\n');
     writeFileSync(join(directory, 'dos'), '#!/bin/sh\r\n', { mode: 0o755 });
     for (const [program, exitCode, said] of [
-      ['cd', 127, /"cd" is a command of the shell/],
+      ['cd', 127, /"cd" is a shell builtin/],
       ['source', 127, /"source" was not found/],
-      [join(directory, 'dos'), 127, /needs "\/bin\/sh\\r", which was not found/],
+      [join(directory, 'dos'), 127, /requires the interpreter "\/bin\/sh\\r", which was not found/],
       [join(directory, 'plain'), 126, /is not executable/],
       [directory, 126, /is not executable/],
     ] as const) {
@@ -293,8 +298,8 @@ describe('lock and inspect lock', () => {
       await show(),
       new RegExp(
         `^the lock "${name}" is held by alice\n` +
-          ` {2}token ${alice}, lease 7, which lives for (599|600) s of 600 s if it is not renewed\n` +
-          '2 waiting, next first:\n' +
+          ` {2}token ${alice}, lease 7 \\(expires in (599|600) s unless renewed, TTL 600 s\\)\n` +
+          '2 waiting, in queue order:\n' +
           ` {2}bob\\\\nbuilder, token ${bob}, lease 7\n` +
           ` {2}the owner of lease 7, token ${nobody}, lease 7\n$`,
       ),
@@ -331,8 +336,8 @@ test('lock exits with 125 if no member answers, or with 2 if it has no command',
   await member.refuse();
   const how = ['lock', 'nightly', '--wait', '1ms', '--timeout', '50ms'];
   const under = await lockstep([...how, '--', 'true'], { env });
-  assertEnds(under, 125, /no member answers at [\s\S]*the command was not run/);
-  assertEnds(await lockstep(how, { env }), 2, /no member answers at/);
+  assertEnds(under, 125, /no member is responding at [\s\S]*the command was not run/);
+  assertEnds(await lockstep(how, { env }), 2, /no member is responding at/);
 });
 
 test('lock exits with 125 if the store refuses the request, or with 1 if it has no command', async (t) => {

@@ -33,7 +33,7 @@ const below = (command: Command): Command[] =>
   command.commands.flatMap((one) => [one, ...below(one)]);
 const program = buildProgram(processIo).command;
 const nameOf = (command: Command): string => pathOf(command).join(' ');
-const extrasHeading = 'Extras, which keep working but get no new features:';
+const extrasHeading = 'Extras (supported, but no new features are planned):';
 
 /** Returns each heading of a help, with the verbs or flags in its rows. */
 function sectionsOf(text: string): [heading: string, names: string[]][] {
@@ -50,11 +50,11 @@ test('the first help has the four uses and the global options, in 45 lines', asy
   const text = await help();
   assert.ok(text.trimEnd().split('\n').length <= 45, text);
   assert.deepEqual(sectionsOf(text), [
-    ['Reboot a fleet:', ['reboot']],
+    ['Rolling reboots:', ['reboot']],
     ['Locks:', ['lock']],
     ['Elections and jobs:', ['elect', 'jobs']],
-    ['Settings and watches:', ['put', 'get', 'del', 'watch']],
-    ['Run the store:', ['serve', 'dev', 'status']],
+    ['Keys and configuration:', ['put', 'get', 'del', 'watch']],
+    ['Running a cluster:', ['serve', 'dev', 'status']],
     [
       'Global options:',
       '--version --endpoints --cacert --cert --key --timeout --user --token --output'.split(' '),
@@ -62,8 +62,8 @@ test('the first help has the four uses and the global options, in 45 lines', asy
   ]);
   for (const part of [
     /^ {2}put <key> \[value\] +write a key$/m,
-    /^ {2}--timeout <duration> .* \(default 5s\)$/m,
-    /^Examples:\n {2}# start a member; .*\n {2}lockstep serve\n {2}lockstep put hello world$/m,
+    /^ {2}--timeout <duration> .* \(default: 5s\)$/m,
+    /^Examples:\n {2}# start a single-member cluster, .*\n {2}lockstep serve\n {2}lockstep put hello world$/m,
     /LOCKSTEP_ENDPOINTS/,
     /"lockstep help commands"/,
     /"lockstep help environment"/,
@@ -91,7 +91,7 @@ test('the help of reboot begins with the verbs of the first week, and ends with 
   assert.deepEqual(
     [sections[0], sections.at(-1)],
     [
-      ['Start with these:', ['init', 'join', 'status', 'pause', 'resume', 'now']],
+      ['Common commands:', ['init', 'join', 'status', 'pause', 'resume', 'now']],
       [extrasHeading, ['agent-role', 'fleetlock', 'import']],
     ],
   );
@@ -121,7 +121,7 @@ test('the help of each command has a row for each of its own verbs and flags, an
 });
 
 test('the help of each command that connects names the global options in one line', async () => {
-  const line = /^Global options, such as --endpoints, .* see "lockstep --help"\.$/m;
+  const line = /^For global options such as --endpoints, .* see "lockstep --help"\.$/m;
   const without: string[] = [];
   for (const command of below(program)) {
     if (!line.test(await help(...pathOf(command)))) without.push(nameOf(command));

@@ -30,9 +30,9 @@ test('commands call a member that has not started by its peer address', async (t
     const listed = `127\\.0\\.0\\.1:1 \\(${memberId}\\).*\n  a member has no name until it has started`;
     assertEnds(await at(line), 1, new RegExp(listed));
   }
-  assertEnds(await at('member replace 127.0.0.1:1'), 1, /has no name: give --name/);
+  assertEnds(await at('member replace 127.0.0.1:1'), 1, /has no name to reuse: specify --name/);
   const { stdout } = await at(`member remove ${memberId}`);
-  assert.equal(stdout.toString(), `member 127.0.0.1:1 (${memberId}) is removed\n`);
+  assert.equal(stdout.toString(), `member 127.0.0.1:1 (${memberId}) removed\n`);
 });
 
 test('status prints errors below the table, whose width stays', async (t) => {

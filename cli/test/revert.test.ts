@@ -74,7 +74,7 @@ for (const [given, advised] of [
     await run('put', 'shop/app/db/url', 'newer');
     const { exitCode, stderr } = await run('revert', `shop/${given}`, `--rev=${revision}`, '--yes');
     assert.equal(exitCode, 1);
-    const [, words = ''] = /violated.*to reset it too: lockstep (.*?)$/ms.exec(stderr) ?? [];
+    const [, words = ''] = /violated.*to revert it as well: lockstep (.*?)$/ms.exec(stderr) ?? [];
     assert.equal(words, `revert shop/${advised} --change ${revision + 1}-${revision + 3}`, stderr);
     await run(...words.split(' '), '--yes');
     assertPrints(await run('get', 'shop/', '--prefix'), 'shop/app/db/host\nold\n');
@@ -123,7 +123,7 @@ test('revert names the oldest revision that is left if its revision is compacted
     /no longer knows the keys of revision 3: the history of a starts at revision 4$/m;
   assertEnds(await run('revert', 'a', '--rev', '3', '--yes'), 1, compacted);
   assert.equal((await run('revert', 'a', '--rev', '4', '--yes')).exitCode, 0);
-  assertEnds(await run('revert', 'a', '--rev', '99', '--yes'), 1, /prints the current revision/);
+  assertEnds(await run('revert', 'a', '--rev', '99', '--yes'), 1, /to see the current revision/);
   assertEnds(
     await run('revert', 'a', '--rev', '0'),
     1,
@@ -162,10 +162,10 @@ revision ${first} created a${when}
   await run('compact', `${first + 2}`);
   const compacted = await run('history', 'a');
   assert.match(`${compacted.stdout}`, /^revision \d+ deleted a, /);
-  assert.equal(compacted.stderr, 'lockstep: earlier changes are gone\n');
+  assert.equal(compacted.stderr, 'lockstep: older changes are no longer available\n');
   for (let count = 0; count < 21; count++) member.put('often', '');
-  assert.match((await run('history', 'often')).stderr, /there are earlier changes: raise --limit/);
-  assert.match((await run('history', 'typo')).stderr, /no change of typo is known/);
+  assert.match((await run('history', 'often')).stderr, /there are older changes; increase --limit/);
+  assert.match((await run('history', 'typo')).stderr, /no history found for typo/);
 });
 
 test('revert --at returns to the values of a past time, which history shows', async (t) => {
@@ -242,7 +242,7 @@ test('history and revert say what a store without an archive lacks', async (t) =
   assert.equal(`${stdout}`, 'revision 5 changed a\nrevision 4 changed a\n');
   assert.match(
     stderr,
-    /times and authors are missing: an etcd .*\n.* up to revision 3 may be gone/,
+    /timestamps and authors are unavailable: etcd .*\n.* up to revision 3 may no longer be available/,
   );
   for (let count = 0; count < 100; count++) member.failNext('kv.recall', 'unknown_method');
   const revert = (...words: string[]): Promise<Outcome> => {

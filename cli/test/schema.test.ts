@@ -29,10 +29,10 @@ test('schema sets, prints, lists and deletes the schema of a prefix', async (t) 
   assertPrints(await run('schema', 'get', 'app/'), `${numbers}\n`);
   assertPrints(await run('schema', 'list'), 'app/\n');
   assertEnds(await run('put', 'app/port', '80a'), 1, /app\/port must be integer, not string/);
-  assertPrints(await run('schema', 'delete', 'app/'), 'the schema of app/ is deleted\n');
+  assertPrints(await run('schema', 'delete', 'app/'), 'deleted the schema for app/\n');
   assertEnds(await run('schema', 'get', 'app/'), 1, /app\/ has no schema/);
   assertEnds(await run('schema', 'delete', 'app/'), 1, /app\/ has no schema/);
-  assertEnds(await run('schema', 'set', '', windows), 1, /a schema needs a prefix/);
+  assertEnds(await run('schema', 'set', '', windows), 1, /a schema requires a prefix/);
   assertPrints(await run('put', 'app/port', '80a'), 'OK\n');
 });
 

@@ -85,13 +85,13 @@ describe('semaphore, inspect semaphore and inspect rwlock', () => {
     const first = await holding(name, '--limit', '2', '--identity', 'alice\u001b[2J');
     const second = await holding(name, '--identity', 'bob');
     const who = '2 of 2 in use; held by alice\\\\x1b\\[2J, bob\n$';
-    const title = `^lockstep: a permit of "${name}"`;
+    const title = `^lockstep: a permit for "${name}"`;
     const tried = await at('semaphore', 'acquire', name, '--try', '--', 'true');
-    assertEnds(tried, 121, new RegExp(`${title} is not free: ${who}`));
+    assertEnds(tried, 121, new RegExp(`${title} is not available: ${who}`));
     const waited = await at('semaphore', 'acquire', name, '--wait', '50ms', '--', 'true');
-    assertEnds(waited, 121, new RegExp(`${title} was not free within 50ms: ${who}`));
+    assertEnds(waited, 121, new RegExp(`${title} did not become available within 50ms: ${who}`));
     const heavy = await at('semaphore', 'acquire', name, '--weight', '2', '--try');
-    assertEnds(heavy, 121, /a permit of weight 2 of "sem-\d+" is not free/);
+    assertEnds(heavy, 121, /a permit of weight 2 for "sem-\d+" is not available/);
     assert.equal(
       (await inspectSemaphore(member.client, name)).waiting.length,
       0,
@@ -122,7 +122,7 @@ describe('semaphore, inspect semaphore and inspect rwlock', () => {
     await ends(first);
     await ends(waiting);
     const tried = await at('semaphore', 'acquire', name, '--try', '--', 'true');
-    assertEnds(tried, 121, /is not free: the limit is 0: the semaphore is paused\n$/);
+    assertEnds(tried, 121, /is not available: the semaphore is paused \(limit 0\)\n$/);
   });
 
   test('semaphore resize creates a semaphore that does not exist', async () => {
@@ -178,7 +178,7 @@ describe('semaphore, inspect semaphore and inspect rwlock', () => {
       errorIsTerminal: true,
     });
     await waiting.said(
-      `waiting for a permit of "${name}", position 1 in the queue: 1 of 1 in use; held`,
+      `waiting for a permit for "${name}", position 1 in the queue: 1 of 1 in use; held`,
     );
     await ends(first);
     await waiting.seen('\n');
@@ -198,7 +198,7 @@ describe('semaphore, inspect semaphore and inspect rwlock', () => {
     assertEnds(
       nested,
       125,
-      /cannot be acquired: this process already runs under it .* with --weight\n/,
+      /cannot be acquired: this process is already running under it .* use --weight to acquire both together\n/,
     );
     // A second permit that is free can be acquired.
     await at('semaphore', 'resize', name, '2');
@@ -211,7 +211,7 @@ describe('semaphore, inspect semaphore and inspect rwlock', () => {
     const name = newName();
     const head = '│ limit │ declared │ in use │ holders │ waiting │';
     await at('semaphore', 'resize', name, '3');
-    assert.equal(await show('semaphore', name), `the semaphore "${name}": 0 of 3 in use\n`);
+    assert.equal(await show('semaphore', name), `semaphore "${name}": 0 of 3 in use\n`);
     const empty = [head, '│ 3 │ 3 │ 0 │ 0 │ 0 │'];
     assert.deepEqual(rowsOf(await show('semaphore', name, '-w', 'table')), empty);
 
@@ -228,8 +228,8 @@ describe('semaphore, inspect semaphore and inspect rwlock', () => {
     const { token } = permit;
     assert.equal(
       await show('semaphore', name),
-      `the semaphore "${name}": 2 of 3 in use\n1 holding:\n` +
-        `  alice\\nbuilder, weight 2, token ${token}, lease ${lease}\n1 waiting, next first:\n` +
+      `semaphore "${name}": 2 of 3 in use\n1 holding:\n` +
+        `  alice\\nbuilder, weight 2, token ${token}, lease ${lease}\n1 waiting, in queue order:\n` +
         `  bob, weight 2, token ${waiter?.token}, lease ${waiter?.lease}\n`,
     );
     assert.deepEqual(rowsOf(await show('semaphore', name, '-w', 'table')), [
@@ -248,7 +248,8 @@ describe('semaphore, inspect semaphore and inspect rwlock', () => {
     assert.ok(Date.parse(since) > 0, since);
     assert.deepEqual([holder, waiting], [alice, [JSON.parse(JSON.stringify(waiter))]]);
     await at('semaphore', 'resize', name, '0');
-    const paused = /2 of 0 in use\n {2}a pause: nobody .*\n {2}programs declare 3; it was resized/;
+    const paused =
+      /2 of 0 in use\n {2}paused: no permits .*\n {2}resized from the declared limit of 3/;
     assert.match(await show('semaphore', name), paused);
     bob.stop('SIGINT');
     await bob.done;
@@ -271,7 +272,7 @@ describe('semaphore, inspect semaphore and inspect rwlock', () => {
       text,
       new RegExp(
         `^the lock "${name}" is held for reading:\n {2}alice, mode read, token ${token}, lease ` +
-          `${session.leaseId}\n1 waiting, next first:\n {2}bob, mode write, token \\d+, lease \\d+\n$`,
+          `${session.leaseId}\n1 waiting, in queue order:\n {2}bob, mode write, token \\d+, lease \\d+\n$`,
       ),
     );
     const rows = rowsOf(await show('rwlock', name, '-w', 'table'));

@@ -36,7 +36,7 @@ test('snapshot save supports TLS and authentication', async (t) => {
   assertEnds(
     await lockstep(save),
     1,
-    /user name not found\n.*\n {2}without --user, the user name is the common name of the client certificate/,
+    /user name not found\n.*\n {2}without --user, the client certificate's common name is used as the username/,
   );
   assertEnds(await lockstep([...save, '--user', 'root:no']), 1, /invalid user ID or password/);
   assert.deepEqual(readdirSync(into), []);
@@ -87,8 +87,7 @@ test('snapshot save suggests --serializable without a quorum, whether the client
   const { apis, store } = await openApis(t);
   const file = join(directory(t), 'backup.snap');
   const save = ['snapshot', 'save', file, '--endpoints', apis.address, '--timeout', '200ms'];
-  const advice =
-    'lockstep: use --serializable to save the local data of the member without a quorum\n';
+  const advice = "lockstep: use --serializable to save the member's local data without a quorum\n";
   store.hold();
   const late = await lockstep(save);
   assertEnds(
@@ -122,7 +121,7 @@ test('snapshot save starts again if the transfer breaks off', async (t) => {
   const file = join(directory(t), 'backup.snap');
   const endpoint = `127.0.0.1:${proxy.address().port}`;
   const { exitCode, stderr } = await lockstep(['snapshot', 'save', file, '--endpoints', endpoint]);
-  assert.match(stderr, /broke off after 0 bytes .*; starting again\n$/);
+  assert.match(stderr, /broke off after 0 bytes .*; retrying\n$/);
   assert.equal(exitCode, 0);
   assert.deepEqual(new Uint8Array(readFileSync(file)), await backupOf(store));
 });

@@ -67,7 +67,7 @@ test('snapshot schedule deletes a backup that was cut off before an older one', 
   writeFileSync(join(into, old[0]), whole);
   writeFileSync(join(into, old[1]), whole.subarray(0, 100));
   const { stderr } = await lockstep([...schedule, '--once', '--keep', '2']);
-  assert.match(stderr, /2026-01-02T00-00-00Z.snap was cut off/);
+  assert.match(stderr, /2026-01-02T00-00-00Z.snap was truncated/);
   assert.deepEqual(
     old.map((name) => readdirSync(into).includes(name)),
     [true, false],
@@ -122,7 +122,7 @@ test('snapshot schedule frees a full disk first, but keeps the newest intact bac
   truncateSync(join(into, old[1]), 2 * bavail * bsize);
   store.snapshots.parts = [whole.subarray(0, -1)];
   const { stderr } = await lockstep([...schedule, '--once', '--keep', '1']);
-  assert.match(stderr, /deleted 1 old backup first.*not a complete snapshot/s);
+  assert.match(stderr, /deleted 1 old backup to make space.*not a complete snapshot/s);
   assert.deepEqual(readdirSync(into).sort(), [old[0], ...others]);
 });
 
@@ -157,7 +157,7 @@ test('snapshot schedule keeps backups with lost writes on a full disk too', asyn
   writeFileSync(huge, '');
   truncateSync(huge, 2 * bavail * bsize);
   const { stderr } = await lockstep([...schedule, '--once', '--keep', '1']);
-  assert.match(stderr, /deleted 1 old backup first/);
+  assert.match(stderr, /deleted 1 old backup to make space/);
   for (const name of old) assert.ok(readdirSync(into).includes(name), name);
 });
 

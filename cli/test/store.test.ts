@@ -80,7 +80,7 @@ test('txn reports the number of an invalid line, and sends no request', async (t
   assertEnds(
     await lockstep(['txn'], { env, input: '\nput a 1' }),
     1,
-    /the input ended in the success requests .*: end each of the three sections/,
+    /unexpected end of input in the success requests .*: terminate each of the three sections/,
   );
   assertEnds(
     await lockstep(['txn'], { env, input: Buffer.from([0x0a, 0xff, 0x0a]) }),
@@ -178,16 +178,16 @@ test('lease commands have the same output as etcdctl', async (t) => {
   assertEnds(
     await at('lease', 'revoke', id),
     1,
-    /requested lease not found\n {2}"lockstep lease list"/,
+    /requested lease not found\n {2}run "lockstep lease list"/,
   );
   assertEnds(
     await at('lease', 'keep-alive', id, '--once'),
     1,
     new RegExp(`lease ${id} does not exist`),
   );
-  assertEnds(await at('lease', 'grant', '0'), 1, /the TTL is 0; it must be 1 second/);
+  assertEnds(await at('lease', 'grant', '0'), 1, /the TTL is 0; it must be at least 1 second/);
   assertEnds(await at('lease', 'grant', 'x'), 1, /the TTL is "x"; it must be a whole/);
-  assertEnds(await at('lease', 'revoke', 'beef'), 1, /for hexadecimal write 0xbeef/);
+  assertEnds(await at('lease', 'revoke', 'beef'), 1, /for hexadecimal, use 0xbeef/);
 });
 
 test('lease keep-alive renews until SIGINT, and exits with 1 if the lease has expired', async (t) => {

@@ -21,7 +21,7 @@ import { processIo } from '../src/shell/io.ts';
 const pages = files.filter((file) => file.endsWith('.md') && file !== 'docs/reference/commands.md');
 /** Strings that only begin like a command, or whose subcommand the program fills in. */
 const noCommand = new RegExp(
-  `^lockstep (is not built|needs Node|runs here|log$|member$|(reboot )?${filledIn})`,
+  `^lockstep (has not been built|requires Node|member, gateway|log$|member$|(reboot )?${filledIn})`,
 );
 /** Programs import the sentences of this file, so they stay as they were released. */
 const exportedSentences = 'server/src/config/etcd-flags.ts';

@@ -15,7 +15,7 @@ describe('unlock', () => {
     assert.match(
       asked.stderr,
       new RegExp(
-        `held by \\S+ pid ${process.pid}, token ${lock.token}.*\\n.*may still work.*\\n.*--holder ${lock.token} --yes`,
+        `held by \\S+ pid ${process.pid}, token ${lock.token}.*\\n.*may still be running.*\\n.*--holder ${lock.token} --yes`,
       ),
     );
     assert.deepEqual([asked.exitCode, lock.lost.aborted], [1, false]);
@@ -36,7 +36,7 @@ describe('unlock', () => {
     t.after(() => Promise.all([job.stop(), running]));
     await hasStarted;
     const { stderr } = await member.at('unlock', 'report', '--yes');
-    assert.match(stderr, /^lockstep: a job or an election of this name is led by host-1.*\n$/);
+    assert.match(stderr, /^lockstep: a job or election with this name is led by host-1.*\n$/);
   });
 
   test('takes a permit only from the holder with the token', async () => {
@@ -44,7 +44,7 @@ describe('unlock', () => {
     const [first, second] = [await permits.acquire(), await permits.acquire()];
     for (const [words, fault] of [
       [[], /several holders/],
-      [['--holder', '1'], /no holder with the token 1/],
+      [['--holder', '1'], /no holder with token 1/],
     ] as const) {
       const { stderr, exitCode } = await member.at('unlock', 'b', '--yes', ...words);
       assert.match(stderr, fault);

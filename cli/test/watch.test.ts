@@ -86,8 +86,8 @@ test('watch -- CMD prints an error and continues if the command fails or is miss
   assert.equal(await running.exit, 0);
   assert.equal(
     running.output(),
-    'lockstep: the command failed for the put of a at revision 2: exit code 2\n' +
-      'lockstep: the command failed for the put of a at revision 3: exit code 3\n',
+    'lockstep: the command failed for the put event on a at revision 2: exit code 2\n' +
+      'lockstep: the command failed for the put event on a at revision 3: exit code 3\n',
   );
   const missing = await watching(t, 'a', '--', '/nowhere/program');
   missing.member.put('a', '1');
@@ -127,7 +127,7 @@ test('watch -- CMD kills the command on a second SIGINT, and prints the revision
   await running.said(/press Ctrl-C again to kill it/);
   running.process.kill('SIGINT');
   assert.equal(await running.exit, 0);
-  assert.match(running.output(), /signal SIGKILL; to repeat this event, start with --rev 2/);
+  assert.match(running.output(), /signal SIGKILL; to replay this event, restart with --rev 2/);
 });
 
 test('watch -- CMD stops reading events while the command runs', async (t) => {
@@ -217,7 +217,7 @@ test('watch says why it does not continue at a member of another cluster', async
   running.member.clusterId = '78';
   running.member.cut();
   await running.said(
-    /still no connection \(.*it belongs to cluster 78, but this client to cluster 77/,
+    /still not connected \(.*it belongs to cluster 78, but this client to cluster 77/,
   );
   assert.match(running.output(), /^lockstep: connection lost /);
 });
@@ -228,5 +228,5 @@ test('watch -- CMD says that a replaced store may have lost keys without an even
   await running.said(/got a3/);
   const next = await running.member.replace({ historyId: '2' });
   t.after(() => next.stop());
-  await running.said(/the store was replaced.*vanished get an event only with --initial/);
+  await running.said(/the store was replaced.*no longer exist are reported only with --initial/);
 });

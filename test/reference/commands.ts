@@ -22,9 +22,9 @@ export async function commandsPage(): Promise<string> {
   ]);
   return page(
     '# Commands',
-    `This page has the help text of every command, as ${code('lockstep COMMAND --help')} prints it. See also the [exit codes](errors.md#exit-codes).`,
+    `This page lists every CLI command with its help text, as printed by ${code('lockstep COMMAND --help')}. See also the [exit codes](errors.md#exit-codes).`,
     ...index,
-    '## Options of all commands',
+    '## Global options',
     textBlock(globalOptionsOf(program)),
     '## Environment variables',
     textBlock(stdout.toString().replace(/^.*\n\n/, '')),

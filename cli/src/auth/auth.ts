@@ -5,15 +5,15 @@ export const auth = group({
   name: 'auth',
   summary: 'enable or disable authentication',
   description:
-    'Enables and disables authentication. With authentication, each request needs a user ' +
-    '(--user or --token), whose roles determine which keys it can read and write.',
+    'Enables and disables authentication. When it is enabled, every request must be made as a ' +
+    "user (--user or --token), and that user's roles determine which keys it can read and write.",
   verbs: [
     verb({
       usage: 'enable',
       summary: 'enable authentication',
       description:
-        'Enables authentication. The user root must exist, and is granted the role root if ' +
-        'necessary.',
+        'Enables authentication. The root user must already exist, and is granted the root role ' +
+        'if necessary.',
       examples: `
 lockstep user add root --new-user-password secret
 lockstep auth enable
@@ -40,7 +40,7 @@ lockstep user delete root`,
     }),
     verb({
       usage: 'status',
-      summary: 'print whether authentication is enabled',
+      summary: 'show whether authentication is enabled',
       description: 'Prints whether authentication is enabled, and the auth revision.',
       examples: 'lockstep auth status',
       table: 'as text',

@@ -8,12 +8,12 @@ const kinds: readonly PermissionKind[] = ['read', 'write', 'readwrite'];
 export const role = group({
   name: 'role',
   summary: 'manage roles and their permissions',
-  description: 'Manages the roles of the cluster. This requires the role root.',
+  description: "Manages the cluster's roles. Requires the root role.",
   verbs: [
     verb({
       usage: 'add <role>',
       summary: 'create a role',
-      description: 'Creates a role without permissions.',
+      description: 'Creates a role with no permissions.',
       examples: 'lockstep role add ops',
       table: 'as text',
       async run(context, { role }) {
@@ -37,14 +37,14 @@ export const role = group({
         }
         const keys = selection(key, end, options);
         if (key === '' && options.prefix === true)
-          warn(context.io, 'the prefix is empty, so this permission is for all keys');
+          warn(context.io, 'the prefix is empty, so this permission applies to all keys');
         const text = `Role ${role} updated\n`;
         return changeRights(context, (auth) => auth.grantPermission(role, permission, keys), text);
       },
     }),
     verb({
       usage: 'get <role>',
-      summary: 'print the permissions of a role',
+      summary: "show a role's permissions",
       description: 'Prints which keys a role can read and write.',
       examples: 'lockstep role get ops',
       table: 'as text',
@@ -56,7 +56,8 @@ export const role = group({
     verb({
       usage: 'revoke-permission <role> <key> [end]',
       summary: 'revoke a permission',
-      description: 'Revokes a permission. The key or range must be the same as in the grant.',
+      description:
+        'Revokes a permission. The key or range must exactly match the one that was granted.',
       options: selectionOptions,
       examples: 'lockstep role revoke-permission ops config/ --prefix',
       table: 'as text',
@@ -68,7 +69,7 @@ export const role = group({
     }),
     verb({
       usage: 'list',
-      summary: 'print all roles',
+      summary: 'list all roles',
       description: 'Prints the names of all roles.',
       examples: 'lockstep role list',
       table: 'as text',

@@ -2,13 +2,13 @@ import { group, newPassword, printableText, UsageError, verb } from '../shell/in
 import { changeRights, withAuth } from './auth.ts';
 
 const passwordOption = {
-  '--new-user-password <password>': 'the password; visible in the process list',
+  '--new-user-password <password>': 'the new password (visible in the process list)',
 };
 
 export const user = group({
   name: 'user',
-  summary: 'manage users, their passwords and roles',
-  description: 'Manages the users of the cluster. This requires the role root.',
+  summary: 'manage users and their passwords and roles',
+  description: "Manages the cluster's users. Requires the root role.",
   verbs: [
     verb({
       usage: 'add <name>',
@@ -40,8 +40,8 @@ lockstep user add bob --new-user-password secret`,
     }),
     verb({
       usage: 'passwd <name>',
-      summary: 'change the password of a user',
-      description: 'Changes the password of a user and invalidates its tokens.',
+      summary: "change a user's password",
+      description: "Changes a user's password and invalidates their auth tokens.",
       options: passwordOption,
       examples: 'echo other | lockstep user passwd ada',
       table: 'as text',
@@ -54,7 +54,7 @@ lockstep user add bob --new-user-password secret`,
     verb({
       usage: 'grant-role <name> <role>',
       summary: 'grant a role to a user',
-      description: 'Grants a role to a user. The role root has all permissions.',
+      description: 'Grants a role to a user. The root role has all permissions.',
       examples: 'lockstep user grant-role ada root',
       table: 'as text',
       run(context, { name, role }) {
@@ -64,8 +64,8 @@ lockstep user add bob --new-user-password secret`,
     }),
     verb({
       usage: 'get <name>',
-      summary: 'print the roles of a user',
-      description: 'Prints the roles of a user.',
+      summary: "show a user's roles",
+      description: 'Prints the roles granted to a user.',
       examples: 'lockstep user get ada',
       table: 'as text',
       async run(context, { name }) {
@@ -78,7 +78,7 @@ lockstep user add bob --new-user-password secret`,
     }),
     verb({
       usage: 'list',
-      summary: 'print all users',
+      summary: 'list all users',
       description: 'Prints the names of all users.',
       examples: 'lockstep user list',
       table: 'as text',
@@ -101,7 +101,7 @@ lockstep user add bob --new-user-password secret`,
     verb({
       usage: 'delete <name>',
       summary: 'delete a user',
-      description: 'Deletes a user and invalidates its tokens.',
+      description: 'Deletes a user and invalidates their auth tokens.',
       examples: 'lockstep user delete ada',
       table: 'as text',
       async run(context, { name }) {

@@ -174,7 +174,7 @@ function critical(oid: string, value: Buffer): Buffer {
 
 function generalName(host: string): Buffer {
   if (isIP(host) !== 0) return tagged(0x87, addressBytes(host));
-  if (!isHostName(host)) throw new RangeError(`"${host}" is neither a host name nor an IP address`);
+  if (!isHostName(host)) throw new RangeError(`"${host}" is neither a hostname nor an IP address`);
   return tagged(0x82, Buffer.from(host, 'latin1'));
 }
 

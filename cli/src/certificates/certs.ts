@@ -10,13 +10,13 @@ export const certs = group({
       usage: 'dev',
       summary: 'create a CA and certificates for a server, a peer and a client',
       description:
-        'Creates a CA and certificates for a server, a peer and a client, and prints the ' +
-        'commands that use them. Existing files are not overwritten; only their owner can read ' +
-        'the private keys.',
+        'Creates a CA and certificates for a server, a peer and a client, then prints example ' +
+        'commands that use them. Existing files are never overwritten, and the private keys are ' +
+        'readable only by their owner.',
       options: {
-        '--dir <directory>': { help: 'directory for the files', default: './certs' },
+        '--dir <directory>': { help: 'output directory', default: './certs' },
         '--hosts <list>': {
-          help: 'host names and IP addresses of the members, comma-separated',
+          help: 'comma-separated hostnames and IP addresses of the members',
           default: 'localhost,127.0.0.1,::1',
         },
         '--client <name>': { help: 'common name of the client certificate', default: 'client' },
@@ -24,7 +24,7 @@ export const certs = group({
       examples: `
 # for members on this host, in ./certs
 lockstep certs dev
-# also for members on other hosts
+# include members on other hosts
 lockstep certs dev --dir ./fleet-certs --hosts localhost,127.0.0.1,a.example,10.0.0.5`,
       table: 'as text',
       async run(_, { dir, hosts, client }) {

@@ -22,7 +22,7 @@ export async function writeDevCertificates(
 ): Promise<string> {
   const hosts = checkedHosts(hostList);
   if (client === '' || [...client].length > commonNameCharactersMax) {
-    throw new UsageError(`--client must have 1 to ${commonNameCharactersMax} characters`);
+    throw new UsageError(`--client must be 1 to ${commonNameCharactersMax} characters long`);
   }
   const files = filesOf(createAll(hosts, client));
   await refuseToReplace(dir, files);
@@ -39,11 +39,12 @@ function checkedHosts(given: string): string[] {
     .split(',')
     .map((host) => host.trim())
     .filter((host) => host !== '');
-  if (hosts.length === 0) throw new UsageError('--hosts has no host; use for example localhost');
+  if (hosts.length === 0)
+    throw new UsageError('--hosts is empty; specify at least one host, such as localhost');
   for (const host of hosts) {
     if (isIP(host) !== 0 || isHostName(host)) continue;
     throw new UsageError(
-      `--hosts has "${host}", which is not a host name or IP address; omit ports and schemes`,
+      `--hosts contains "${host}", which is not a hostname or IP address; omit ports and schemes`,
     );
   }
   return [...new Set(hosts)];
@@ -88,7 +89,7 @@ async function refuseToReplace(dir: string, files: readonly PemFile[]): Promise<
   }
   if (there.length === 0) return;
   throw new Error(
-    `${dir} already has ${there.join(', ')}: choose another --dir, or remove these files`,
+    `${dir} already contains ${there.join(', ')}: choose another --dir, or remove these files`,
   );
 }
 
@@ -105,7 +106,7 @@ function usage(
   const address = formatAddress({ host, port: 2379 });
   return `Wrote ${names} to ${shellQuoted(dir)}.
 The server and peer certificates are for ${hosts.join(', ')}; the client certificate is for "${client}". Valid for ${certificateDays} days.
-Use them for tests only: anyone who can read ca-key.pem can create trusted certificates.
+Use them only for testing: anyone who can read ca-key.pem can issue trusted certificates.
 
 To start a member that requires client certificates:
   lockstep serve --cert-file ${at('server.pem')} --key-file ${at('server-key.pem')} \\

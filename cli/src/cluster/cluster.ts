@@ -9,7 +9,7 @@ export const checkVerbs = [
   healthVerb('health'),
   group({
     name: 'endpoint',
-    summary: 'check the endpoints: status, health',
+    summary: 'check endpoint status and health',
     description: 'Checks each endpoint in --endpoints.',
     verbs: [statusVerb('endpoint status'), healthVerb('endpoint health')],
   }),
@@ -21,7 +21,7 @@ export const clusterVerbs = [
     usage: 'move-leader <member>',
     summary: 'transfer leadership to a member',
     description:
-      'Transfers leadership to a member, given by name or id (see "lockstep member list").',
+      'Transfers leadership to a member, identified by name or ID (see "lockstep member list").',
     examples: `
 # member b of the cluster that "lockstep dev" starts
 lockstep move-leader b`,
@@ -32,7 +32,7 @@ lockstep move-leader b`,
         await new Maintenance(client).moveLeader(leader.memberId);
         return {
           json: { leaderId: leader.memberId },
-          text: `leadership moved to ${memberTitle(leader)}\n`,
+          text: `leadership transferred to ${memberTitle(leader)}\n`,
         };
       });
     },
@@ -40,13 +40,14 @@ lockstep move-leader b`,
   verb({
     usage: 'compact <revision>',
     alias: 'compaction',
-    summary: 'discard the history below a revision',
+    summary: 'discard history before a revision',
     description:
-      'Discards the history below a revision, also the earlier values that "lockstep history" ' +
-      'shows. By default, members compact the history after an hour, and keep these values.',
+      'Discards all history before a revision, including the previous values shown by "lockstep ' +
+      'history". By default, members automatically compact history after an hour, but keep those ' +
+      'previous values.',
     options: { '--physical': 'wait until the member has removed the history from memory' },
     examples: `
-# the revision must not be greater than the one that status prints
+# the revision must not exceed the current revision, which status prints
 lockstep status
 lockstep compact 2`,
     async run(context, { revision: given, physical = false }) {
@@ -59,13 +60,13 @@ lockstep compact 2`,
     name: 'alarm',
     summary: 'list and disarm alarms, which block writes',
     description:
-      'Lists and disarms alarms. While the alarm nospace is raised, the cluster refuses writes ' +
-      'that need space.',
+      'Lists and disarms alarms. While the nospace alarm is active, the cluster rejects writes ' +
+      'that need more space.',
     verbs: [
       verb({
         usage: 'list',
-        summary: 'print the raised alarms',
-        description: 'Prints the raised alarms.',
+        summary: 'list active alarms',
+        description: 'Prints the active alarms.',
         examples: 'lockstep alarm list',
         table: true,
         run: (context) => alarmsOf(context, (maintenance) => maintenance.alarms()),
@@ -73,7 +74,7 @@ lockstep compact 2`,
       verb({
         usage: 'disarm',
         summary: 'clear all alarms',
-        description: 'Clears all alarms, and prints the alarms that it cleared.',
+        description: 'Clears all alarms and prints the ones it cleared.',
         examples: 'lockstep alarm disarm',
         table: true,
         run: (context) => alarmsOf(context, (maintenance) => maintenance.disarm()),

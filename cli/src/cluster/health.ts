@@ -40,16 +40,16 @@ export function healthVerb(path: string): Verb {
     summary: 'check the health of each endpoint',
     description:
       'Sends a linearizable read, which requires a quorum, to each endpoint. Exits with 0 if ' +
-      'all succeed, and no member has found a second store.',
+      'every read succeeds and no member has detected a split brain.',
     options: {
       '--cluster': 'check every member of the cluster',
       '--alive':
-        'only ask the service in this container whether it responds, without endpoint, certificate and user',
+        'liveness check: only test whether the service in this container responds (needs no endpoint, certificate or user)',
     },
     examples: `lockstep ${path}\nlockstep ${path} --cluster`,
     table: true,
     async run(context, { cluster, alive }) {
-      if (alive && cluster) throw new UsageError('--alive and --cluster exclude each other');
+      if (alive && cluster) throw new UsageError('--alive and --cluster cannot be used together');
       if (alive) return aliveness(context);
       const checked = await clusterToCheck(context, cluster);
       const endpoints = [...checked.endpoints, ...checked.unlisted];
@@ -78,7 +78,7 @@ export function healthVerb(path: string): Verb {
 }
 
 const unlistedSentence =
-  'no started member has this address: if it was removed, take it out of your endpoints';
+  'this address does not belong to any started member (if the member was removed, drop it from your endpoints)';
 
 /** A member is not healthy just because something answers at its address. */
 function withIdsChecked(probes: readonly Probe[], checked: CheckedCluster): Finding[] {
@@ -97,8 +97,8 @@ function withIdsChecked(probes: readonly Probe[], checked: CheckedCluster): Find
     const isForeign = header.clusterId !== checked.clusterId;
     if (!isForeign && header.memberId === member.memberId) return finding;
     const reason = isForeign
-      ? `another cluster answers at the address of the member ${member.name}`
-      : `another member answers at the address of the member ${member.name}; each member needs its own --advertise`;
+      ? `a different cluster is responding at the address of member ${member.name}`
+      : `a different member is responding at the address of member ${member.name}; each member needs its own --advertise address`;
     return { ...finding, healthy: false, reason };
   });
 }
@@ -145,7 +145,7 @@ async function secondStore(client: Client): Promise<string> {
   try {
     const { otherStores } = await new Maintenance(client).status();
     if (otherStores === undefined) return '';
-    return `a second store accepts writes at the peer address ${otherStores.join(' and ')}; stop the members of the wrong store`;
+    return `split brain: a second cluster is accepting writes at peer address ${otherStores.join(' and ')}; stop the members of the cluster that should not be running`;
   } catch (error) {
     // An etcd behind a gateway may tell its status only to root.
     if (error instanceof DeniedError) return '';

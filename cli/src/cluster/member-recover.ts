@@ -3,21 +3,21 @@ import { bumpOf, bumpOption } from '../snapshots/restore.ts';
 
 export const recover = verb({
   usage: 'recover',
-  summary: 'start a new cluster from one member after the majority is lost',
+  summary: 'start a new cluster from one member after losing quorum',
   description:
-    'Converts the data directory of a stopped member into a new cluster with this member ' +
-    'only. Use it only if most members are permanently lost: writes that this member has not ' +
-    'received are lost. Without --yes, only prints what it would do.',
+    'Turns the data directory of a stopped member into a new single-member cluster. Use this ' +
+    'only if a majority of members are permanently lost, because any writes this member never ' +
+    'received are lost too. Without --yes, it only prints what it would do.',
   options: {
     '--data-dir <directory>': {
-      help: 'data directory of the member; the old files are kept in it',
+      help: "the member's data directory; the old files are preserved inside it",
       required: true,
     },
-    '--yes': 'make the change',
+    '--yes': 'perform the recovery',
     ...bumpOption,
   },
   examples: `
-# the data directory of a stopped member; this example creates one
+# requires a stopped member's data directory, so this example creates one first
 lockstep snapshot save rest.snap --force
 lockstep snapshot restore rest.snap --data-dir ./rest
 lockstep member recover --data-dir ./rest --yes`,
@@ -33,12 +33,12 @@ lockstep member recover --data-dir ./rest --yes`,
     const text =
       confirmed && clusterId !== undefined
         ? [
-            `Member "${name}" (${memberId}) is the only one of the new cluster ${clusterId}: ${counted(keys, 'key')}, revision ${revision}. The old files are kept in ${keptAt}.`,
-            `Start it with "lockstep serve --name ${name} --data-dir ${dataDir}" and its addresses. All other members must be stopped; add them again with "lockstep member add NAME --peer-address HOST:PORT".`,
+            `Member "${name}" (${memberId}) is now the only member of new cluster ${clusterId}: ${counted(keys, 'key')}, revision ${revision}. The old files are kept in ${keptAt}.`,
+            `Make sure all other members are stopped, then start it with "lockstep serve --name ${name} --data-dir ${dataDir}" and its address flags. Add the others back with "lockstep member add NAME --peer-address HOST:PORT".`,
           ]
         : [
-            `Member "${name}" of ${oldMembers.join(', ')} has ${counted(keys, 'key')} at revision ${revision}; ${uncommitted} of the last entries of its log may not have been committed, and are kept.`,
-            'It would be the only member of a new cluster, and writes that it never got are lost. Only if most members are lost for ever: add --yes.',
+            `Member "${name}" (cluster members: ${oldMembers.join(', ')}) has ${counted(keys, 'key')} at revision ${revision}. ${uncommitted} of its latest log entries may be uncommitted and will be kept.`,
+            'It would become the only member of a new cluster, and any writes it never received would be lost. Add --yes to proceed, but only if a majority of members are permanently lost.',
           ];
     return { json: recovery, text, exitCode: confirmed ? exitCodes.ok : exitCodes.refused };
   },

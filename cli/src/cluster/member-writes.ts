@@ -3,16 +3,16 @@ import { exitCodes, show, verb, warn, wholeNumber } from '../shell/index.ts';
 
 export const writes = verb({
   usage: 'writes',
-  summary: 'print the writes in the log of a stopped member',
+  summary: "print the writes in a stopped member's log",
   description:
-    'Prints the last writes of a member from its data directory, for example those that the ' +
-    'others have lost. The member must not run. Nothing is changed.',
+    "Prints a member's most recent writes from its data directory, for example to find writes " +
+    'that the other members have lost. The member must be stopped. Nothing is modified.',
   options: {
-    '--data-dir <directory>': { help: 'data directory of the member', required: true },
-    '--from <entry>': 'log index of the first entry (the first one in the log)',
+    '--data-dir <directory>': { help: "the member's data directory", required: true },
+    '--from <index>': 'log index to start from (default: the first entry in the log)',
   },
   examples: `
-# the data directory of a stopped member; this example creates one
+# requires a stopped member's data directory, so this example creates one first
 lockstep snapshot save last.snap --force
 lockstep snapshot restore last.snap --data-dir ./last
 lockstep member writes --data-dir ./last`,
@@ -23,7 +23,10 @@ lockstep member writes --data-dir ./last`,
     const { readLogWrites } = await import('@lockstep/server/internal/backup');
     const { writes, firstEntry } = await readLogWrites(options.dataDir, from);
     if (options.from !== undefined && firstEntry > from) {
-      warn(io, `the log begins with entry ${firstEntry}: earlier entries are part of a snapshot`);
+      warn(
+        io,
+        `the log starts at entry ${firstEntry}; earlier entries have been compacted into a snapshot`,
+      );
     }
     for (const { entry, revision, events } of writes) {
       await show(context, {

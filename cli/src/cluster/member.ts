@@ -7,24 +7,24 @@ import { setUpVerbs } from './set-up/verbs.ts';
 
 const peerAddressOption = {
   '--peer-address <host:port>': {
-    help: 'address at which other members reach the member',
+    help: 'address that other members use to reach this member',
     required: true,
   },
 } as const;
 
 export const member = group({
   name: 'member',
-  summary: 'list and change the members of the cluster',
+  summary: 'manage cluster membership',
   description: 'Lists and changes the members of the cluster.',
   verbs: [
     ...setUpVerbs,
     verb({
       usage: 'list',
-      summary: 'print the members of the cluster',
-      description: 'Prints id, state, name, peer address, client address and kind of each member.',
+      summary: "list the cluster's members",
+      description: "Prints each member's ID, state, name, peer address, client address and kind.",
       options: {
         '--consistency <level>': {
-          help: 'l: linearizable; s: serializable, from the local data of the endpoint',
+          help: "l: linearizable; s: serializable, served from the endpoint's local data",
           choices: ['l', 's'],
           default: 'l',
         },
@@ -57,11 +57,11 @@ lockstep member list --output table`,
       usage: 'add <name>',
       summary: 'add a member and print how to start it',
       description:
-        'Adds a member and prints the settings with which to start it. The member joins as a ' +
-        'learner, and becomes a voter when it has caught up.',
+        'Adds a member and prints the settings to start it with. The member joins as a learner ' +
+        'and becomes a voter once it has caught up.',
       options: {
         ...peerAddressOption,
-        '--learner': 'keep the member a learner until "member promote"',
+        '--learner': 'keep the member as a learner until you run "member promote"',
       },
       examples: 'lockstep member add d --peer-address 127.0.0.1:4010',
       run(context, { name, peerAddress, learner = false }) {
@@ -76,9 +76,9 @@ lockstep member list --output table`,
           }
           const result = await members.add({ peerAddress, learner });
           const fate = learner
-            ? `it stays a learner until "lockstep member promote ${name}"`
-            : 'it begins as a learner, and votes when it has caught up';
-          const said = `member ${name} (${result.member.memberId}) is added: ${fate}`;
+            ? `it will remain a learner until you run "lockstep member promote ${name}"`
+            : 'it will join as a learner and become a voter once it has caught up';
+          const said = `member ${name} (${result.member.memberId}) added: ${fate}`;
           return {
             json: result,
             text: `${said}\n${howToStart(name, result.member, result.members)}`,
@@ -88,8 +88,8 @@ lockstep member list --output table`,
     }),
     verb({
       usage: 'update <member>',
-      summary: 'change the peer address of a member',
-      description: 'Changes the peer address of a member, given by name, id or peer address.',
+      summary: "change a member's peer address",
+      description: 'Changes the peer address of a member, identified by name, ID or peer address.',
       options: peerAddressOption,
       examples: 'lockstep member update 127.0.0.1:4010 --peer-address 127.0.0.1:4012',
       run: (context, { member: target, peerAddress }) =>
@@ -98,7 +98,7 @@ lockstep member list --output table`,
           const result = await members.update(member.memberId, peerAddress);
           return {
             json: result,
-            text: `member ${memberTitle(member)} is at ${peerAddress} from now on\n`,
+            text: `member ${memberTitle(member)} now has peer address ${peerAddress}\n`,
           };
         }),
     }),
@@ -106,27 +106,27 @@ lockstep member list --output table`,
       usage: 'promote <member>',
       summary: 'promote a learner to a voter',
       description:
-        'Promotes a learner, given by name, id or peer address, to a voter. The learner must ' +
-        'have caught up.',
+        'Promotes a learner, identified by name, ID or peer address, to a voter. The learner ' +
+        'must have caught up.',
       examples: 'lockstep member promote d',
       run: (context, { member: target }) =>
         withMembers(context, async (members) => {
           const member = findMember(await members.list(), target);
           const result = await members.promote(member.memberId);
-          return { json: result, text: `member ${memberTitle(member)} votes now\n` };
+          return { json: result, text: `member ${memberTitle(member)} is now a voter\n` };
         }),
     }),
     verb({
       usage: 'replace <member>',
       summary: 'replace a member with a new one',
       description:
-        'Replaces a member, given by name, id or peer address. When the new member has caught ' +
-        'up, it becomes a voter and the old member is removed, in one change. Prints the ' +
-        'settings with which to start the new member.',
+        'Replaces a member, identified by name, ID or peer address, and prints the settings to ' +
+        'start the new member with. Once the new member has caught up, it becomes a voter and ' +
+        'the old member is removed in a single membership change.',
       options: {
         '--peer-address <host:port>':
-          'address at which other members reach the member (address of the old member)',
-        '--name <name>': 'name of the new member (name of the old member)',
+          "address that other members use to reach the new member (default: the old member's address)",
+        '--name <name>': "name of the new member (default: the old member's name)",
       },
       examples: 'lockstep member replace c --peer-address 127.0.0.1:4014',
       run: (context, { member: target, ...options }) =>
@@ -135,15 +135,13 @@ lockstep member list --output table`,
           const { peerAddress = old.peerAddress, name = old.name } = options;
           if (options.name === undefined && name === '') {
             throw new UsageError(
-              `${memberTitle(old)} has not started, so it has no name: give --name`,
+              `${memberTitle(old)} has never started, so it has no name to reuse: specify --name`,
             );
           }
           checkName(name);
           const result = await members.replace(old.memberId, peerAddress);
           const others = result.members.filter(({ memberId }) => memberId !== old.memberId);
-          const said =
-            `member ${name} (${result.member.memberId}) is added: it takes the place of ` +
-            `${memberTitle(old)} when it has caught up`;
+          const said = `member ${name} (${result.member.memberId}) added: it will replace ${memberTitle(old)} once it has caught up`;
           return { json: result, text: `${said}\n${howToStart(name, result.member, others)}` };
         }),
     }),
@@ -151,9 +149,9 @@ lockstep member list --output table`,
       usage: 'remove <member>',
       summary: 'remove a member from the cluster',
       description:
-        'Removes a member, given by name, id or peer address. The id is never used again.',
+        'Removes a member, identified by name, ID or peer address. Its ID is never reused.',
       examples: `
-# the members that the other examples add
+# remove the members added in the other examples
 lockstep member remove 127.0.0.1:4012
 lockstep member remove 127.0.0.1:4014`,
       run: (context, { member: target }) =>
@@ -165,7 +163,7 @@ lockstep member remove 127.0.0.1:4014`,
           const atAddress = list.filter(({ peerAddress }) => peerAddress === member.peerAddress);
           // A member shares its address with its replacement.
           const notes = atAddress.length > 1 ? [] : await forget(context, member);
-          return { json: result, text: `member ${memberTitle(member)} is removed\n`, notes };
+          return { json: result, text: `member ${memberTitle(member)} removed\n`, notes };
         }),
     }),
     recover,
@@ -179,9 +177,9 @@ async function forget({ io }: Context, { peerAddress }: MemberInfo): Promise<str
   const { forgetEndpoint } = await import('../set-up/admin-file.ts');
   const machine = thisMachine(io.env);
   const isForgotten = await forgetEndpoint(machine, peerAddress).catch((error: Error) => {
-    warn(io, `${machine.paths.admin} is unchanged: ${error.message}`);
+    warn(io, `could not update ${machine.paths.admin}: ${error.message}`);
   });
-  return isForgotten ? [`took its address out of ${machine.paths.admin}`] : [];
+  return isForgotten ? [`removed its address from ${machine.paths.admin}`] : [];
 }
 
 async function withMembers<Result>(
@@ -201,10 +199,12 @@ export function findMember(members: readonly MemberInfo[], target: string): Memb
   const [only] = found;
   if (only !== undefined && found.length === 1) return only;
   if (only !== undefined) {
-    throw new UsageError(`"${target}" matches several members: ${listed(found)}; give the id`);
+    throw new UsageError(
+      `"${target}" matches several members: ${listed(found)}; specify the ID instead`,
+    );
   }
   const hint = members.some(({ name }) => name === '')
-    ? '\n  a member has no name until it has started: give its peer address or id'
+    ? '\n  a member has no name until it has started, so use its peer address or ID'
     : '';
   throw new UsageError(`unknown member "${target}"; the members are ${listed(members)}${hint}`);
 }
@@ -223,7 +223,7 @@ function refuseReplaced(members: readonly MemberInfo[], target: string, memberId
   const successor = members.find(({ replaces }) => replaces === memberId);
   if (successor === undefined) return;
   throw new UsageError(
-    `${target} is being replaced: give the id ${successor.memberId} to remove the new member, or ${memberId} for the old one`,
+    `${target} is being replaced: specify ID ${successor.memberId} to remove the new member, or ${memberId} to remove the old one`,
   );
 }
 
@@ -231,8 +231,8 @@ function refuseReplaced(members: readonly MemberInfo[], target: string, memberId
 function checkName(name: string): void {
   if (/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/.test(name)) return;
   throw new UsageError(
-    `the name is "${name}"; it must have 1 to 64 letters, digits, ".", "_" or "-", and begin with a ` +
-      'letter or digit',
+    `invalid member name "${name}": it must be 1 to 64 letters, digits, ".", "_" ` +
+      'or "-", starting with a letter or digit',
   );
 }
 
@@ -243,14 +243,14 @@ function howToStart(name: string, added: MemberInfo, members: readonly MemberInf
     .map((member) => `${member.name}=${member.peerAddress}`);
   const list = [...others, `${name}=${added.peerAddress}`].join(',');
   return `
-Start it on its machine with an empty data directory, and these settings of "lockstep serve":
+Start it on its host with an empty data directory and these "lockstep serve" settings:
 
 LOCKSTEP_NAME="${name}"
 LOCKSTEP_PEER_LISTEN="${added.peerAddress}"
 LOCKSTEP_INITIAL_CLUSTER="${list}"
 LOCKSTEP_INITIAL_CLUSTER_STATE="existing"
 
-# The same for member.yaml. A former member at this address can keep its settings and its files.
+# Or in member.yaml. A former member at this address can keep its existing settings and files.
 #name: "${name}"
 #peer-listen: "${added.peerAddress}"
 #initial-cluster: "${list}"

@@ -9,21 +9,21 @@ import {
 } from '../shell/index.ts';
 
 const migrateOptions = {
-  '--from <list>': 'endpoints of the etcd cluster to copy from, comma-separated host:port',
-  '--to <list>': 'endpoints of the etcd cluster to copy to',
+  '--from <list>': 'etcd endpoints to copy from, as comma-separated host:port',
+  '--to <list>': 'etcd endpoints to copy to',
   '--prefix <prefix>': { help: "prefix of the keys to copy; '' for all keys", required: true },
-  '--until-caught-up': 'exit as soon as source and target are equal, without Ctrl-C',
-  '--overwrite': 'replace or delete keys of the target that differ from the source',
+  '--until-caught-up': 'exit as soon as source and target match, without waiting for Ctrl-C',
+  '--overwrite': 'overwrite or delete target keys that differ from the source',
   '--locks <handling>': {
-    help: 'if locks are held at the source: refuse, wait for their release, or copy them',
+    help: 'what to do if locks are held on the source: refuse, wait for their release, or copy them',
     choices: ['refuse', 'wait', 'copy'],
     default: 'refuse',
   },
   '--lower-revision': 'accept a target with a lower revision; clients must then be restarted',
-  '--etcd-cacert <file>': 'CA certificates to verify the etcd cluster; enables TLS',
+  '--etcd-cacert <file>': 'CA certificates for verifying the etcd cluster; enables TLS',
   '--etcd-cert <file>': 'client certificate for the etcd cluster',
-  '--etcd-key <file>': 'private key of --etcd-cert',
-  '--etcd-user <name:password>': 'user of the etcd cluster (LOCKSTEP_ETCD_USER)',
+  '--etcd-key <file>': 'private key for --etcd-cert',
+  '--etcd-user <name:password>': 'credentials for the etcd cluster (LOCKSTEP_ETCD_USER)',
 } as const;
 
 type MigrateOptions = OptionsOf<typeof migrateOptions>;
@@ -33,16 +33,17 @@ export const migrate = verb({
   summary: 'copy keys from or to a running etcd cluster',
   place: 'extras',
   description:
-    'Copies all keys with a prefix, and their leases, from a running etcd cluster to this ' +
-    'cluster (see --endpoints) or back, and then copies changes. When no client writes to ' +
-    'the source any more, press Ctrl-C: the command compares source and target, and exits ' +
-    'with 0 if they are equal and clients can switch. To resume after an interruption, run ' +
-    'it again. With --to and without --lower-revision, the etcd loses the history of all its keys.',
+    'Copies all keys under a prefix, along with their leases, from a running etcd cluster to ' +
+    'this cluster (see --endpoints) or in the other direction, and then keeps replicating ' +
+    'changes. Once clients have stopped writing to the source, press Ctrl-C. The command then ' +
+    'compares source and target, and exits with 0 if they match and clients can switch over. To ' +
+    'resume after an interruption, run it again. With --to, the etcd cluster loses the history ' +
+    'of all its keys unless you pass --lower-revision.',
   options: migrateOptions,
   examples: `
-# copy from the etcd cluster at port 4379, and exit
+# copy from the etcd cluster on port 4379, then exit
 lockstep migrate --from 127.0.0.1:4379 --prefix app/ --until-caught-up
-# copy to the etcd cluster, and replace keys that differ
+# copy to the etcd cluster, overwriting keys that differ
 lockstep migrate --to 127.0.0.1:4379 --prefix app/ --until-caught-up --overwrite`,
   async run(context, options) {
     context.io.dropUnwritable();
@@ -72,13 +73,15 @@ lockstep migrate --to 127.0.0.1:4379 --prefix app/ --until-caught-up --overwrite
 function etcdOf({ io, timeoutMs }: Context, options: MigrateOptions): EtcdClientOptions {
   const { from, to } = options;
   if ((from === undefined) === (to === undefined)) {
-    throw new UsageError('give either --from or --to, the endpoints of the etcd cluster');
+    throw new UsageError('specify the etcd endpoints with either --from or --to');
   }
   const flag = from === undefined ? '--to' : '--from';
   const endpoints = (from ?? to ?? '').split(',').map((endpoint) => endpoint.trim());
   const named = endpoints.filter((endpoint) => endpoint !== '');
   if (named.length === 0) {
-    throw new UsageError(`${flag} has no endpoint; use host:port, for example 127.0.0.1:2379`);
+    throw new UsageError(
+      `${flag} contains no endpoints; use host:port, for example 127.0.0.1:2379`,
+    );
   }
   const { etcdCacert: cacert, etcdCert: cert, etcdKey: key } = options;
   const files = { cacert, cert, key };

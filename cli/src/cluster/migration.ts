@@ -61,8 +61,11 @@ export async function runMigration(
   const [source, target] = isImport ? [etcd, own] : [own, etcd];
   const discards = !lowerRevision && !(isImport && (await keepsHistory({ ...context, auth })));
   if (discards && (await mayHaveOtherKeys(target, prefix))) {
-    warn(io, 'the keys outside the prefix lose their history too; --lower-revision keeps it');
-    if (io.stdin.isTTY === true && !(await isAffirmed(io, 'Discard that history for good?')))
+    warn(
+      io,
+      'keys outside the prefix will also lose their history on the target; use --lower-revision to keep it',
+    );
+    if (io.stdin.isTTY === true && !(await isAffirmed(io, 'Permanently discard that history?')))
       return exitCodes.refused;
   }
   const migration = new Migration({
@@ -81,7 +84,7 @@ export async function runMigration(
     // Only Ctrl-C completes the cut-over. SIGTERM, for example at a shutdown, aborts it.
     if (isEnding || signal !== 'SIGINT') return migration.stop();
     isEnding = true;
-    warn(io, 'stopping when source and target are equal; press Ctrl-C again to abort');
+    warn(io, 'stopping once source and target match; press Ctrl-C again to abort');
     migration.finish();
   });
   try {
@@ -125,11 +128,12 @@ async function mayHaveOtherKeys(target: EtcdClientOptions, prefix: ByteString): 
 function nextStepOf(refusal: string, side: SideName, flag: string): string | undefined {
   const { user_name_empty: noUser, auth_failed: failed, permission_denied: denied } = errorTable;
   if (refusal.endsWith(noUser.text)) {
-    return `authentication is enabled at the ${side}: log in with ${flag} NAME:PASSWORD`;
+    return `authentication is enabled on the ${side}: log in with ${flag} NAME:PASSWORD`;
   }
-  if (refusal.endsWith(failed.text)) return `the user name or password of ${flag} is wrong`;
+  if (refusal.endsWith(failed.text)) return `the username or password in ${flag} is incorrect`;
   if (!refusal.endsWith(denied.text)) return undefined;
-  const needed = side === 'source' ? 'that can read all keys of the prefix' : 'with the role root';
+  const needed =
+    side === 'source' ? 'with read access to all keys under the prefix' : 'with the root role';
   return `the migration requires a user ${needed}: set ${flag}`;
 }
 
@@ -146,33 +150,33 @@ async function advance(context: Context, revision: number): Promise<void> {
 function lineOf(event: MigrationEvent): string {
   switch (event.type) {
     case 'raised':
-      return `the target goes on above revision ${event.revision}`;
+      return `raised the target's revision; it will continue after revision ${event.revision}`;
     case 'raising':
-      return `the target is raised by writing: revision ${event.revision} of ${event.to}`;
+      return `raising the target's revision with writes: ${event.revision} of ${event.to}`;
     case 'comparing':
-      return `compared ${counted(event.keys, 'key')} so far, and wrote ${event.written}`;
+      return `compared ${counted(event.keys, 'key')} so far, wrote ${event.written}`;
     case 'compared': {
       const { revision, keys, written, deleted } = event;
-      return `compared ${counted(keys, 'key')} as of revision ${revision} of the source: wrote ${written}, deleted ${deleted}`;
+      return `compared ${counted(keys, 'key')} at source revision ${revision}: wrote ${written}, deleted ${deleted}`;
     }
     case 'caught up':
-      return `caught up with revision ${event.revision} of the source: ${counted(event.changes, 'change')} since`;
+      return `caught up to source revision ${event.revision}: ${counted(event.changes, 'change')} replicated`;
     case 'again':
-      return `${event.why}: both sides are compared again`;
+      return `${event.why}: comparing both sides again`;
     case 'waiting':
-      return `the ${event.side} does not answer (${event.why}): waiting for it`;
+      return `the ${event.side} is not responding (${event.why}): waiting for it`;
     case 'answers':
-      return `the ${event.side} answers again`;
+      return `the ${event.side} is responding again`;
     case 'locks': {
-      const more = event.count > event.held.length ? ', and others' : '';
-      return `waiting for locks to be released at the source: ${event.held.join(', ')}${more}`;
+      const more = event.count > event.held.length ? ', and more' : '';
+      return `waiting for locks to be released on the source: ${event.held.join(', ')}${more}`;
     }
   }
 }
 
 function summaryOf({ revision, targetRevision, keys, leases }: MigrationResult): string {
   return (
-    `Done: both sides have the same ${counted(keys, 'key')}, as of revision ${revision} of the source; ${counted(leases, 'lease')} came along. ` +
-    `The target is at revision ${targetRevision}: clients may move there`
+    `Done: both sides have the same ${counted(keys, 'key')} as of source revision ${revision}, with ${counted(leases, 'lease')} ` +
+    `copied. The target is at revision ${targetRevision}, and clients can switch to it.`
   );
 }

@@ -20,10 +20,11 @@ interface Row {
 export function statusVerb(path: string, place: Place = 'heading'): Verb {
   return verb({
     usage: 'status',
-    summary: 'print the status of each endpoint',
+    summary: 'show the status of each endpoint',
     place,
     description:
-      'Prints the status of the member at each endpoint: role, revision, number of keys ...',
+      'Prints the status of the member at each endpoint, including its role, revision and key ' +
+      'count.',
     options: { '--cluster': 'check every member of the cluster' },
     examples: `lockstep ${path}\nlockstep ${path} --cluster --output table`,
     table: true,
@@ -79,7 +80,7 @@ export function separateClusters(
     ([id, endpoints]) => `\n  cluster ${id}: ${endpoints.join(', ')}`,
   );
   return [
-    `these endpoints belong to ${clusters.size} separate clusters, which do not share keys or locks; members of one cluster need the same --initial-cluster${lines.join('')}`,
+    `these endpoints belong to ${clusters.size} separate clusters, which do not share keys or locks; all members of a cluster must have the same --initial-cluster${lines.join('')}`,
   ];
 }
 
@@ -106,7 +107,7 @@ export function isOtherName(checked: CheckedCluster, endpoint: string, answered:
 
 export function strangerSentence({ members }: CheckedCluster): string {
   const names = members.map(({ name, peerAddress }) => name || peerAddress).join(', ');
-  return `it is no member of the cluster of ${names}, so the given endpoints lead to more than one store`;
+  return `this endpoint is not part of the cluster formed by ${names}, so your endpoints point to more than one cluster`;
 }
 
 /** Returns the given endpoints, and those of all members for `--cluster` and `--discovery-srv`. */
@@ -195,7 +196,7 @@ function clusterVersion({
   clusterVersions,
 }: Partial<StatusResult>): string {
   const { highest } = clusterVersions ?? { highest: now };
-  return highest > now ? `${now} (knows ${highest})` : String(now);
+  return highest > now ? `${now} (supports ${highest})` : String(now);
 }
 
 function isGateway(status: StatusResult): boolean {

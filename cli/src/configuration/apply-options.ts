@@ -4,7 +4,7 @@ import type { Range } from '@lockstep/editing';
 import { type OptionsOf, shellWord, UsageError } from '../shell/index.ts';
 
 export const applyOptions = {
-  '--yes': 'write without a confirmation; required in scripts',
+  '--yes': 'write without asking for confirmation; required in scripts',
   '--dry-run': 'only show the differences',
   '--check': 'like --dry-run, but exit with code 5 if there are differences',
   '--keys-only': 'do not print values',
@@ -13,8 +13,8 @@ export const applyOptions = {
 export type ApplyOptions = OptionsOf<typeof applyOptions>;
 
 export const guardHelp = `
-Up to 10,000 keys are written in one transaction; behind a gateway about 120. A transaction fails if
-a key that was compared, or that would be deleted, was modified after the differences were shown.`;
+Up to 10,000 keys (about 120 through a gateway) are written per transaction. A transaction fails if
+any key that was compared or is due to be deleted has changed since the differences were shown.`;
 
 /** Called before anything is read. @throws UsageError */
 export function checkApplyOptions(options: ApplyOptions): void {

@@ -63,7 +63,7 @@ export function apply(
             plan.changes.map(({ key }) => key),
           ))
         )
-          note('this user may not write these changes');
+          note('this user does not have permission to write these changes');
         return exitCodes.ok;
       }
       if (!(await confirm(context.io, options.yes ?? false))) return exitCodes.refused;
@@ -116,9 +116,12 @@ async function write({ io }: Context, client: Client, plan: Plan): Promise<Answe
   try {
     await writing.run(stopping.signal);
   } catch (error) {
-    warn(io, `${writing.progress(error)}; run the command again to see what is left`);
+    warn(io, `${writing.progress(error)}; run the command again to see the remaining changes`);
     if (writing.revisions.length > 0)
-      warn(io, `to undo this part: ${undoCommand(rangesOf(plan), writing.revisions)}`);
+      warn(
+        io,
+        `to undo what was already written: ${undoCommand(rangesOf(plan), writing.revisions)}`,
+      );
     throw error;
   } finally {
     release?.();
@@ -189,7 +192,7 @@ function differenceLines(io: Io, difference: Difference, keysOnly: boolean): str
 async function confirm(io: Io, yes: boolean): Promise<boolean> {
   if (yes) return true;
   if (io.stdin.isTTY !== true) {
-    warn(io, 'nothing was written: to write the changes, add --yes');
+    warn(io, 'nothing was written; add --yes to apply the changes');
     return false;
   }
   const isConfirmed = await isAffirmed(io, 'Write these changes?');

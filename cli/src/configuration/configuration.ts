@@ -8,9 +8,9 @@ import { revert } from './revert.ts';
 import { schema } from './schema.ts';
 
 const copyHelp = `
-A missing "/" at the end of FROM and TO is added, except with --exact. Keys with a lease and the
-records of jobs, semaphores and reboots belong to running programs, and stay as they are. Values
-keep their types, and a new folder gets the schema.
+A trailing "/" is added to FROM and TO if missing, except with --exact. Leased keys and job,
+semaphore and reboot records belong to running programs and are left untouched. Values keep their
+types, and a newly created folder gets the source's schema.
 ${guardHelp}`;
 
 export const configurationVerbs = [
@@ -24,17 +24,17 @@ export const configurationVerbs = [
     summary: 'copy keys to another prefix',
     place: 'extras',
     description:
-      'Shows how the keys with the prefix TO differ from those with the prefix FROM, and ' +
-      'writes the differences after a confirmation.',
+      'Shows how the keys under TO differ from the keys under FROM, then writes the differences ' +
+      'after you confirm.',
     options: {
-      '--exact': 'copy only the key FROM, to the key TO',
-      '--delete': 'delete keys below TO that FROM does not have',
+      '--exact': 'copy only the single key FROM to the key TO',
+      '--delete': 'delete keys under TO that do not exist under FROM',
       ...applyOptions,
     },
     help: copyHelp,
     examples: `
 lockstep put staging/color blue
-# show what production would get, and copy it
+# preview the changes to production, then apply them
 lockstep copy staging/ production/ --dry-run
 lockstep copy staging/ production/ --yes`,
     run: (context, given) =>
@@ -42,13 +42,13 @@ lockstep copy staging/ production/ --yes`,
   }),
   verb({
     usage: 'rename <from> <to>',
-    summary: 'rename a key, or the prefix of keys',
+    summary: 'rename a key or a key prefix',
     place: 'extras',
     description:
-      'Shows the keys with the prefix FROM and their new names with the prefix TO, and renames ' +
-      'them after a confirmation.',
+      'Shows the keys under FROM and their new names under TO, then renames them after you ' +
+      'confirm.',
     options: {
-      '--exact': 'rename only the key FROM, to the key TO',
+      '--exact': 'rename only the single key FROM to TO',
       ...applyOptions,
     },
     help: copyHelp,
@@ -80,7 +80,11 @@ async function copy(
     const key = given.from;
     const mayBeKey = key !== from && (await deniedAmong(client, [key])).length === 0;
     if (mayBeKey && (await client.range(key, { countOnly: true })).count > 0)
-      note(printableText(`this selects the folder ${from}; for the key ${key}, add --exact`));
+      note(
+        printableText(
+          `this selects the folder ${from}; to select the key ${key} instead, add --exact`,
+        ),
+      );
     return copyComparison(client, { from, to, exact, ...how, note });
   });
 }

@@ -94,9 +94,9 @@ export class Directory implements Target {
     const parents = directoriesOf(path);
     const isSkipped = [...parents, path].some((one) => this.#skipped.includes(one));
     if (isSkipped || path.split('/').some((name) => this.#skips(name)))
-      return 'files of this name are skipped';
+      return 'files with this name are skipped';
     if (this.#directories.has(path) && stored.has(`${path}/`))
-      return 'there is a directory of this name';
+      return 'a directory with this name exists';
     const blocking = parents.find((one) => this.#files.has(one) && stored.has(one));
     return blocking === undefined ? undefined : `"${blocking}" is a file`;
   }
@@ -153,7 +153,9 @@ export class Directory implements Target {
     const most = valueBytesMax(Buffer.from(this.#prefix + path), this.#options.room);
     if (size <= most) return true;
     const shown = printableText(path);
-    this.#problems.push(`${shown}: the file has ${size} bytes; a value can have ${most}`);
+    this.#problems.push(
+      `${shown}: the file is ${size} bytes, but the maximum value size is ${most} bytes`,
+    );
     return false;
   }
 
@@ -177,7 +179,7 @@ function checkDirectory(directory: string): void {
   }
   if (stats.isDirectory()) return;
   throw new UsageError(
-    `${directory} is not a directory; to write a file to one key: lockstep put KEY < FILE`,
+    `${directory} is not a directory; to store a file in a single key, run: lockstep put KEY < FILE`,
   );
 }
 

@@ -4,7 +4,7 @@ import { repeated, UsageError } from '../shell/index.ts';
 export const envOptions = {
   '--upcase': 'with --format env, write the key db/host as DB_HOST',
   '--permit-variable <name>': {
-    help: 'with --format env, write this variable although it can run code, such as NODE_OPTIONS; repeatable',
+    help: 'with --format env, allow a variable that can be used to run code, such as NODE_OPTIONS; repeatable',
     collect: repeated,
   },
 } as const;
@@ -28,7 +28,7 @@ export function envChoices(
   const wrong = permitted.find((name) => !/^[A-Za-z_]\w*$/.test(name));
   if (wrong !== undefined)
     throw new UsageError(
-      `--permit-variable is "${wrong}"; it must be one name, such as NODE_OPTIONS`,
+      `--permit-variable is "${wrong}"; it must be a single variable name, such as NODE_OPTIONS`,
     );
   return { upcase, permitted };
 }

@@ -15,59 +15,62 @@ const workMsMax = 300_000;
 
 export const erase = verb({
   usage: 'erase <key>',
-  summary: 'remove earlier values for good',
+  summary: "permanently erase a key's previous values",
   description:
-    'Removes the earlier values of a key, such as a leaked secret, from the history, from ' +
-    'later backups and from the disks of the members. The current value stays.',
+    "Erases a key's previous values, such as a leaked secret, from the history, from future " +
+    "backups and from the members' disks. The current value is kept.",
   options: {
-    '--prefix': 'erase the earlier values of all keys with this prefix',
-    '--yes': 'do not ask',
+    '--prefix': 'erase the previous values of all keys with this prefix',
+    '--yes': 'do not ask for confirmation',
   },
   help: `
-Erasing compacts the store, and each member needs free disk space for a snapshot and a new log file.
-The exit code is 1 if the store knows no value of the key, and 3 if a member has not confirmed that
-its disk is clean.
+Erasing compacts the store, and each member needs enough free disk space for a snapshot and a new
+log file. The exit code is 1 if the store has no record of the key, and 3 if a member has not
+confirmed that the values are gone from its disk.
 
-The command waits up to five minutes for the members, but cannot ask them through a gateway. The
-name of a deleted key is kept. Stored replies that contain the value are erased too: a client that
-repeats such a write gets the error reply_evicted, and the write does not run twice.`,
+The command waits up to five minutes for the members to confirm, but cannot check them through a
+gateway. The name of a deleted key is not erased. Cached responses that contain the value are erased
+too, so a client that retries such a write gets a reply_evicted error, and the write is not applied
+twice.`,
   examples: `
 lockstep put app/password new
 lockstep erase app/password --yes`,
   async run(context, { key, ...options }) {
     const { io } = context;
-    if (key === '') throw new UsageError('the key is empty; name a key, or a prefix with --prefix');
+    if (key === '')
+      throw new UsageError('the key is empty; specify a key, or a prefix with --prefix');
     const selector = options.prefix === true ? { prefix: key } : { key };
-    const what = `${options.prefix === true ? 'all keys that begin with ' : ''}${printableText(key)}`;
+    const what = `${options.prefix === true ? 'all keys starting with ' : ''}${printableText(key)}`;
     if (options.yes !== true) {
       if (io.stdin.isTTY !== true)
-        throw new UsageError('nothing was erased; this cannot be undone, so add --yes');
-      if (!(await isAffirmed(io, `Erase the earlier values of ${what} for good?`)))
+        throw new UsageError(
+          'nothing was erased: erasing cannot be undone, so add --yes to confirm',
+        );
+      if (!(await isAffirmed(io, `Permanently erase the previous values of ${what}?`)))
         return exitCodes.refused;
     }
     const { KeyHistory } = await import('@lockstep/client');
     return withClient(context, async (client) => {
       const history = new KeyHistory(client);
       if (options.prefix === true) await refuseNeighbours(history, key);
-      const hint =
-        options.prefix === true ? '' : ', and --prefix selects all keys that begin with it';
+      const hint = options.prefix === true ? '' : ' (to treat it as a prefix, add --prefix)';
       // The compaction can cost other keys their history.
       if ((await knownKeyIn(history, selector)) === undefined)
         throw new Error(
-          `nothing was erased: the store knows no value of ${what}${hint}\n  the files may still have a value that the history has forgotten; to clear them, put a new key, and erase that`,
+          `nothing was erased: the store has no record of ${what}${hint}\n  the data files may still contain a value that is no longer in the history; to purge them, write a new key and erase it`,
         );
       const { header, index } = await history
         .erase(selector, { timeoutMs: workMsMax })
         .catch(explain);
       const { count } = await client.range(selector, { countOnly: true });
       const pending = await uncleanMembers(client, index);
-      const stays = count === 0 ? '' : `; the current value of ${counted(count, 'key')} stays`;
+      const stays = count === 0 ? '' : `; kept the current value of ${counted(count, 'key')}`;
       const answer = {
         json: { header, pending },
-        text: `erased the earlier values of ${what}${stays}\n`,
+        text: `erased the previous values of ${what}${stays}\n`,
       };
       if (pending.length === 0) return answer;
-      const warning = `the disk of ${pending.map(printableText).join(', ')} may still have them: each member clears its disk as soon as it runs, has caught up and has free space`;
+      const warning = `the values may still be on disk on ${pending.map(printableText).join(', ')}: each member erases them once it is running, has caught up and has enough free space`;
       return { ...answer, warnings: [warning], exitCode: exitCodes.unknownOutcome };
     });
   },
@@ -91,7 +94,7 @@ async function refuseNeighbours(history: KeyHistory, prefix: string): Promise<vo
   const neighbour = (await knownKeyIn(history, before)) ?? (await knownKeyIn(history, after));
   if (neighbour === undefined) return;
   throw new Error(
-    `nothing was erased: ${printableText(prefix)} selects the folder ${printableText(folder)}, but also ${printable(neighbour)}; end the name of a folder with "/"`,
+    `nothing was erased: ${printableText(prefix)} matches the folder ${printableText(folder)}, but also ${printable(neighbour)}; to select only the folder, add a trailing "/"`,
   );
 }
 
@@ -100,7 +103,7 @@ async function explain(error: unknown): Promise<never> {
   const code = error instanceof LockstepError ? error.code : undefined;
   if (code !== 'unknown_method' && code !== 'cluster_too_old') throw error;
   throw new Error(
-    'nothing was erased: this needs version 1.1 on all members and gateways, and cluster version 6',
+    'nothing was erased: this requires version 1.1 or later on all members and gateways, and cluster version 6',
   );
 }
 

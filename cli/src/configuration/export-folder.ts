@@ -26,19 +26,21 @@ export async function exportFolder(
   const { io } = context;
   const before = file === undefined ? undefined : statSync(file, { throwIfNoEntry: false });
   if (before?.isFile() === false)
-    throw new UsageError(`${file} is not a regular file; without a file, the document is printed`);
+    throw new UsageError(
+      `${file} is not a regular file; omit the file to print the document instead`,
+    );
   const prefix = folderPrefix(given);
   const { values, outer, doubt } = await withClient(context, (client) =>
     readFolder(client, { prefix }),
   );
   if (!values.some(isValue))
     throw new UsageError(
-      `no key begins with "${printableText(prefix)}", except perhaps keys of running programs`,
+      `no keys to export under "${printableText(prefix)}" (keys owned by running programs are skipped)`,
     );
   const { files, problems } = renderedFile('', values, { format, ...choices, nested: true, outer });
   const content = files.get('') ?? new Uint8Array();
   if (file === undefined) await print(io, content);
-  else if (before !== undefined && problems.length > 0) warn(io, `${file} stays as it is`);
+  else if (before !== undefined && problems.length > 0) warn(io, `${file} was left unchanged`);
   // A new file may hold secrets.
   else
     await replaceSharedFile(before === undefined ? resolve(file) : realpathSync(file), content, {

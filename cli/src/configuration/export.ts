@@ -4,25 +4,26 @@ import { envChoices, envOptions } from './env-options.ts';
 
 export const exportVerb = verb({
   usage: 'export <prefix> [file]',
-  summary: 'write keys as a JSON, YAML or .env file',
+  summary: 'export keys to a JSON, YAML or .env file',
   description:
-    'Writes the keys of the folder PREFIX as one document, to FILE or to standard output. An ' +
-    'import of this document changes nothing. Keys with a lease are left out. Only its owner ' +
-    'may read a new file.',
+    'Writes the keys under PREFIX as a single document, to FILE or standard output. Importing ' +
+    'that document again changes nothing. Leased keys are omitted. A newly created file is ' +
+    'readable only by its owner.',
   options: {
     '--format <format>': {
-      help: 'json, yaml or env (by the name of the file, or json)',
+      help: 'json, yaml or env (default: inferred from the file name, or json)',
       choices: documentFormats,
     },
     ...envOptions,
   },
   help: `
-In an env file, a value that has only the characters A-Za-z0-9_./:@- gets no quotes, because Docker
-and kubectl would keep them.
+In an env file, values that contain only the characters A-Za-z0-9_./:@- are left unquoted, because
+Docker and kubectl would treat the quotes as part of the value.
 
-A replaced file keeps its owner, mode and access control list (ACL). The ACL is copied with GNU cp.
-Without that program the ACL is lost, and the file's group gets the rights of the ACL's mask. On
-such a system, give the directory a default ACL instead: setfacl -d -m u:app:r DIRECTORY`,
+When a file is replaced, it keeps its owner, mode and access control list (ACL). Copying the ACL
+requires GNU cp. Without it the ACL is lost, and the file's group gets the permissions of the ACL
+mask. On such systems, set a default ACL on the directory instead:
+  setfacl -d -m u:app:r DIRECTORY`,
   examples: `
 lockstep put app/db/port 5432
 lockstep export app/
@@ -36,7 +37,7 @@ lockstep export app/ app.yaml`,
     const { format = file === undefined ? 'json' : formatOf(file) } = options;
     if (format === undefined)
       throw new UsageError(
-        `the name of ${file} does not tell its format: set --format to json, yaml or env`,
+        `cannot infer the format of ${file} from its name: set --format to json, yaml or env`,
       );
     const choices = envChoices(format, options);
     const { exportFolder } = await import('./export-folder.ts');

@@ -4,25 +4,25 @@ import { revertOperands } from './apply-options.ts';
 
 export const history = verb({
   usage: 'history <key>',
-  summary: 'print earlier values',
-  description: 'Prints the changes of a key, the latest first, with the old and the new value.',
+  summary: "show a key's change history",
+  description: 'Prints the changes to a key, newest first, with the old and new values.',
   options: {
-    '--prefix': 'print the changes of all keys with this prefix',
+    '--prefix': 'show changes to all keys with this prefix',
     '--limit <count>': 'maximum number of changes (default: 20)',
     '--keys-only': 'do not print values',
   },
   help: `
-The store keeps the last 1,000 versions of each key, also of a deleted one, within the memory of
-"lockstep serve --archive-bytes". Keys with a lease have their history for an hour.
-"lockstep revert" writes the values of an earlier revision.
+The store archives the last 1,000 versions of each key, including deleted keys, up to the memory
+limit set by "lockstep serve --archive-bytes". The history of leased keys is kept for an hour. To
+restore the values from an earlier revision, use "lockstep revert".
 
-The archive's settings on the current leader apply to all members. The age limit of the archive is
-not exact: a value can stay longer by a tenth of that time, but at most by an hour.`,
+The current leader's archive settings apply to all members. The archive's age limit is approximate:
+a value can outlive it by up to 10%, and never by more than an hour.`,
   examples: `
 lockstep put app/color blue
 lockstep put app/color red
 lockstep history app/color
-# the last 5 changes of all settings
+# the last 5 changes to any key under app/
 lockstep history app/ --prefix --limit 5`,
   async run(context, { key, prefix = false, limit: given, keysOnly }) {
     const limit = wholeNumber(given ?? '20', '--limit', 1);
@@ -52,17 +52,17 @@ function* notesOn(
   { prefix, hasLimit }: { readonly prefix: boolean; readonly hasLimit: boolean },
 ): Generator<string> {
   if (events.length === 0) {
-    const hint = prefix ? '' : '; for the keys that begin with it, add --prefix';
-    yield `no change of ${shellWord(key)} is known${hint}`;
+    const hint = prefix ? '' : '; to treat it as a prefix, add --prefix';
+    yield `no history found for ${shellWord(key)}${hint}`;
   }
   if (events.some(({ kv }) => kv.writtenAt === undefined)) {
-    yield 'times and authors are missing: an etcd does not store them, and neither do members before version 1.0';
+    yield 'timestamps and authors are unavailable: etcd and members older than version 1.0 do not record them';
   }
-  if (more && !hasLimit) yield 'there are earlier changes: raise --limit';
+  if (more && !hasLimit) yield 'there are older changes; increase --limit to see them';
   if (more) return;
   if (events.some(({ kv, prevKv }) => prevKv === undefined && kv.version !== 1)) {
-    yield 'earlier changes are gone';
+    yield 'older changes are no longer available';
   } else if (completeRevision > 0) {
-    yield `changes up to revision ${completeRevision} may be gone`;
+    yield `changes up to revision ${completeRevision} may no longer be available`;
   }
 }

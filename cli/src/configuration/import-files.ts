@@ -47,7 +47,7 @@ export async function importDocument(
   const { path, prefix, deletes } = source;
   if (format === undefined) {
     throw new UsageError(
-      `the name of ${path} does not tell its format: set --format to json, yaml or env, or write the file to one key with "lockstep put KEY < FILE"`,
+      `cannot infer the format of ${path} from its name: set --format to json, yaml or env, or store the file in a single key with "lockstep put KEY < FILE"`,
     );
   }
   const name = path === '-' ? 'the input' : path;
@@ -57,7 +57,7 @@ export async function importDocument(
     const why = options.keysOnly
       ? error.message.replace(
           /^(line \d+): .*/s,
-          '$1 cannot be stored; without --keys-only, the reason is printed',
+          '$1 cannot be stored; omit --keys-only to see why',
         )
       : error.message;
     throw new UsageError(`nothing was written: ${name}, ${printableText(why)}`);
@@ -73,7 +73,7 @@ export async function importDocument(
     return refuse(error);
   }
   if (deletes && document.isEmpty) throw deletesAll(name, 'values');
-  if (document.isEmpty) warn(context.io, `${name} has no values`);
+  if (document.isEmpty) warn(context.io, `${name} contains no values`);
   for (const note of document.notes) warn(context.io, printableText(note));
   return apply(context, options, async (client, note) =>
     withSchema(client, source, await document.comparison(client, deletes, note).catch(refuse)),
@@ -136,6 +136,6 @@ export async function importDirectory(
 
 function deletesAll(path: string, what: string): UsageError {
   return new UsageError(
-    `${path} has no ${what}, and --delete would delete all keys; to do that: lockstep del PREFIX --prefix`,
+    `${path} contains no ${what}, so --delete would delete every key under the prefix; if that is what you want, run: lockstep del PREFIX --prefix`,
   );
 }

@@ -9,55 +9,57 @@ const shapeName: typeof storedName = '.lockstep-document';
 
 export const importVerb = verb({
   usage: 'import <path> <prefix>',
-  summary: 'write a file or directory to keys',
+  summary: 'import a file or directory as keys',
   description:
-    'Shows how the keys with a prefix differ from the content of a file, or from the files ' +
-    'below a directory, and writes the differences after a confirmation. With the prefix ' +
-    'config/, {"db": {"port": 5432}} and the file db/port both become the key config/db/port.',
+    'Shows how the keys under a prefix differ from the contents of a file or directory tree, ' +
+    'then writes the differences after you confirm. With the prefix config/, both the document ' +
+    '{"db": {"port": 5432}} and the file db/port map to the key config/db/port.',
   options: {
     '--format <format>': {
-      help: 'format of the file: json, yaml or env (by its name)',
+      help: 'file format: json, yaml or env (default: inferred from the file name)',
       choices: documentFormats,
     },
     '--delete': 'delete keys that are not in the file or directory',
-    '--all-keys': 'permit --delete with an empty prefix',
+    '--all-keys': 'allow --delete with an empty prefix',
     '--schema <file>': 'set this JSON Schema for the prefix in the same transaction',
-    '--hidden': 'include hidden files and backups of editors',
-    '--trim-newline': 'remove one line break at the end of each value',
+    '--hidden': 'include hidden files and editor backups',
+    '--trim-newline': 'strip one trailing newline from each value',
     ...applyOptions,
   },
   help: `
-A missing "/" at the end of PREFIX is added. Unchanged keys are not written, and keys with a lease
-are not deleted. The PATH "-" stands for standard input.
+A trailing "/" is added to PREFIX if missing. Unchanged keys are not rewritten, and leased keys are
+never deleted. Use "-" as PATH to read from standard input.
 
-Of a JSON or YAML file, each value becomes a key, and a list is one value. A text is stored as it
-is, anything else as JSON. The key PREFIX${shapeName} holds the order of the names, and which
-values are text, so that "lockstep export" writes the same document. Comments are not stored.
+Each value in a JSON or YAML file becomes a key, and a list counts as a single value. Strings are
+stored as is, and everything else as JSON. The key PREFI${shapeName}X records the property
+order and which values are strings, so that "lockstep export" can reproduce the document. Comments
+are not stored.
 
-The names get the order of the file; other names keep their places. To replace a section with a
-value, or the reverse, add --delete. Without --delete, {} or null leaves the keys of a section. A
-key that "put" has created has no fixed type until a JSON or YAML import changes its value or adds
-names beside it. An import to app/db/ changes the order that readers of app/ see only if you may
-write app/.lockstep-document.
+Imported properties take their order from the file, and other properties keep their positions. To
+replace a section with a value or vice versa, add --delete. Without --delete, {} or null leaves a
+section's keys in place. A key created with "put" has no fixed type until a JSON or YAML import
+changes its value or adds sibling keys. An import into app/db/ changes the order seen by readers of
+app/ only if you have write access to app/.lockstep-document.
 
-A JSON or env file may have 64 MiB, a YAML file 16 MiB, and values may be nested 256 levels deep.
-Numbers keep all their digits. If a file cannot be read or stored, nothing is written. A dry run
-checks the schemas. If you may not write, a dry run warns, but exits with 0.
+JSON and env files can be up to 64 MiB, YAML files up to 16 MiB, and values can be nested up to 256
+levels deep. Numbers keep their full precision. If any file cannot be read or stored, nothing is
+written. A dry run also validates against schemas. If you do not have write permission, it prints a
+warning but still exits with 0.
 
-Of a directory, each file becomes a key with exactly its bytes, with the line break at the end.
-Names that begin with "." or end with "~" are skipped, as are links to directories. --delete keeps
-keys whose files would be skipped, or that cannot have a file, such as "a/b" beside the file "a".
+When you import a directory, each file is stored byte for byte, including any trailing newline.
+Names that start with "." or end with "~" are skipped, as are symlinks to directories. --delete
+keeps keys whose files would be skipped or cannot exist, such as "a/b" when "a" is a file.
 ${guardHelp}`,
   examples: `
 echo '{"db": {"port": 5432, "replicas": ["a", "b"]}}' > app.json
 # only show the differences
 lockstep import app.json app/ --dry-run
-# make the keys equal to the file, and write them to another file
+# sync the keys with the file, then export them to another file
 lockstep import app.json app/ --delete --yes
 lockstep export app/ copy.json
 # from a pipe
 cat app.json | lockstep import - app/ --format json --yes
-# a key for each file of a directory
+# one key per file in a directory
 mkdir -p settings/db && echo blue > settings/color && echo 5 > settings/db/connections
 lockstep import settings config/ --yes`,
   async run(context, { path, prefix, ...options }) {
@@ -65,7 +67,7 @@ lockstep import settings config/ --yes`,
     const { format, delete: deletes = false, hidden = false, trimNewline = false } = options;
     if (prefix === '' && deletes && options.allKeys !== true) {
       throw new UsageError(
-        'the prefix is empty, so --delete would delete all other keys of the store; if you mean that, add --all-keys',
+        'the prefix is empty, so --delete would delete every other key in the store; if that is what you want, add --all-keys',
       );
     }
     const stats = path === '-' ? undefined : statSync(path, { throwIfNoEntry: false });
@@ -74,12 +76,13 @@ lockstep import settings config/ --yes`,
     const { importDirectory, importDocument } = await import('./import-files.ts');
     const source = { path, prefix, deletes, schema: options.schema };
     if (stats?.isDirectory()) {
-      if (format !== undefined) throw new UsageError(`--format is for a file, and not for ${path}`);
+      if (format !== undefined)
+        throw new UsageError(`--format applies only to files, but ${path} is a directory`);
       return importDirectory(context, source, { hidden, trimNewline }, options);
     }
     if (hidden || trimNewline) {
       const flag = hidden ? '--hidden' : '--trim-newline';
-      throw new UsageError(`${flag} is only for directories, and ${path} is a file`);
+      throw new UsageError(`${flag} applies only to directories, but ${path} is a file`);
     }
     return importDocument(context, source, format ?? formatOf(path), options);
   },

@@ -38,7 +38,7 @@ export async function revertKeys(
         note,
       });
       if (moment instanceof Date && !(await hadKeys(client, selector, moment))) {
-        note('no such key existed at that time, so all present ones would be deleted');
+        note('no matching keys existed at that time, so all current ones would be deleted');
       }
       return 'prefix' in selector && selector.prefix !== folderPrefix(given)
         ? withoutFolders(comparison, given)
@@ -46,7 +46,9 @@ export async function revertKeys(
     });
   } catch (error) {
     if (error instanceof ForgottenError)
-      throw new Error(`${error.message}\nTo reset the keys that it still knows, add --partial.`);
+      throw new Error(
+        `${error.message}\nTo revert only the keys whose history is still available, add --partial.`,
+      );
     if (isViolation(error) && until === undefined && !exact) {
       const advice = withClient(context, (client) => withSchema(client, given, moment));
       error.message += await advice.catch(() => '');
@@ -80,7 +82,7 @@ async function withSchema(client: Client, given: string, moment: number | Date):
     const all = [...ofSchemas, ...(await revisionsSince({ prefix }))].sort((a, b) => a - b);
     const [folder, revisions] = [revertOperands({ prefix }), `${all[0]}-${all.at(-1)}`];
     const command = `lockstep revert ${folder} --change ${revisions}`;
-    return `\n  the schema has changed since; to reset it too: ${command}`;
+    return `\n  the schema has changed since then; to revert it as well: ${command}`;
   }
   return '';
 }
@@ -113,9 +115,7 @@ async function rangeOf(
     names.push(...kvs.map(({ keyBytes }) => printable(keyBytes)));
   }
   if (names.length > 0)
-    note(
-      `left out, because they are not in the folder ${printableText(prefix)}: ${listed(names, ', ')}`,
-    );
+    note(`skipping keys outside the folder ${printableText(prefix)}: ${listed(names, ', ')}`);
   return { prefix };
 }
 
@@ -127,7 +127,7 @@ function withoutFolders(comparison: Comparison, start: string): Comparison {
     const rest = Buffer.from(key).subarray(Buffer.byteLength(start));
     if (!isIncluded || !rest.includes('/')) return isIncluded;
     throw new Error(
-      `nothing was written: ${printableText(start)}/ has no keys and had none, and ${printable(key)} is in another folder`,
+      `nothing was written: ${printableText(start)}/ has no keys now and had none then, and ${printable(key)} is in a different folder`,
     );
   };
   return { ...comparison, includes };

@@ -32,11 +32,11 @@ export async function checkSchemas(
 ): Promise<void> {
   const { schemas, areAll } = await readSchemas(client, plan);
   if (!areAll && !isWritten)
-    note('not all schemas were checked, because this user may not read them');
+    note('some schemas were not checked because this user does not have permission to read them');
   const moved = plan.changes.filter(({ key }) => bytesFromArray(key).startsWith(schemaKeyStart));
   if (plan.transactions.length > 1 && moved.some(({ type }) => type === 'change'))
     throw new Error(
-      'nothing was written: the change takes several transactions, so it cannot replace a schema; delete the schema first',
+      'nothing was written: a change that spans multiple transactions cannot replace a schema; delete the schema first',
     );
   // A schema that is written or deleted does not apply to the steps in between.
   const movedKeys = new Set(moved.map(({ key }) => bytesFromArray(key)));
@@ -59,7 +59,7 @@ export async function checkSchemas(
         if (!(error instanceof DeniedError)) throw error;
         if (!isWritten)
           note(
-            `${printable(schema.keyBytes)} was not checked, because this user may not read all of its keys`,
+            `${printable(schema.keyBytes)} was not checked because this user does not have permission to read all the keys it covers`,
           );
       });
     }
@@ -142,8 +142,8 @@ async function checkSchema(
       );
   }
   if (between === undefined) return;
-  const advice = `delete the schema of ${printableText(name)} first, and set it again afterwards`;
+  const advice = `delete the schema for ${printableText(name)} first, then set it again afterward`;
   throw new Error(
-    `the change takes several transactions, and after one of them ${between.message}\n  ${advice}`,
+    `the change spans multiple transactions, and partway through, ${between.message}\n  ${advice}`,
   );
 }

@@ -19,31 +19,32 @@ lockstep schema set flags/ flags.schema.json`;
 
 export const schema = group({
   name: 'schema',
-  summary: 'refuse values that do not match a JSON Schema',
+  summary: 'validate values against a JSON Schema',
   description:
-    'Manages JSON Schemas. The members refuse each write that would leave keys that do not ' +
-    'match the schema of their prefix.',
+    'Manages JSON Schemas. Members reject any write that would leave the keys under a prefix in ' +
+    'violation of its schema.',
   verbs: [
     verb({
       usage: 'set <prefix> <file>',
-      summary: 'set the schema of a prefix',
-      description: 'Sets the JSON Schema of a prefix. The keys that have the prefix must match it.',
+      summary: 'set the schema for a prefix',
+      description:
+        'Sets the JSON Schema for a prefix. The existing keys under the prefix must match it.',
       help: `
-The keys with the prefix make up the document that the schema describes: with the prefix app/, the
-key app/db/port is the property port of the property db. A prefix without keys matches every schema.
-A missing "/" at the end of PREFIX is added.
+The keys under the prefix form the document that the schema describes. For example, with the prefix
+app/, the key app/db/port is the property db.port. A prefix with no keys matches any schema. A
+trailing "/" is added to PREFIX if missing.
 
-The drafts 2020-12 (the default), 2019-09 and 7 are supported, with formats such as hostname and
-uri. A $ref must point into the same schema. Unknown keywords are ignored, unless they look
-misspelt. An imported name with a slash, such as "db/port", is one property. Its value must also
-obey the rules for port in db, because both have the same key.
+Drafts 2020-12 (the default), 2019-09 and 7 are supported, including formats such as hostname and
+uri. A $ref must point within the same schema. Unknown keywords are ignored unless they look like
+typos. An imported name that contains a slash, such as "db/port", is a single property. Its value
+must also satisfy the rules for db.port, because both map to the same key.
 
-A store may have 1,000 schemas of 64 KiB each. A prefix with a schema may have 10,000 keys, with 4
-MiB in total. Compiling a schema may take 20 seconds of CPU time. Checking a write may take 2
-seconds and 256 MiB; a pattern with nested repeats, such as (a+)+, can exceed this time. If the
-member is too busy to finish a check, the client retries the write.
+A store can hold up to 1,000 schemas of up to 64 KiB each. A prefix with a schema is limited to
+10,000 keys and 4 MiB in total. Compiling a schema is limited to 20 seconds of CPU time, and
+validating a write to 2 seconds and 256 MiB. A pattern with nested quantifiers, such as (a+)+, can
+exceed the time limit. If the member is too busy to finish validating, the client retries the write.
 
-Schemas are stored below .lockstep-schema/. To get or list them, you need read access there.`,
+Schemas are stored under .lockstep-schema/. You need read access to that prefix to get or list them.`,
       examples: `${flagsSchema}
 lockstep put flags/search true`,
       async run(context, { prefix: given, file }) {
@@ -58,14 +59,14 @@ lockstep put flags/search true`,
         const { header } = await withClient(context, set, { exactlyOnce: true });
         return {
           json: { header },
-          text: `the keys with the prefix ${printableText(prefix)} must now match ${file}\n`,
+          text: `keys under ${printableText(prefix)} must now match ${file}\n`,
         };
       },
     }),
     verb({
       usage: 'get <prefix>',
-      summary: 'print the schema of a prefix',
-      description: 'Prints the JSON Schema of a prefix. Exits with 1 if it has none.',
+      summary: 'print the schema for a prefix',
+      description: 'Prints the JSON Schema for a prefix. Exits with 1 if there is none.',
       examples: `${flagsSchema}
 lockstep schema get flags/`,
       async run(context, { prefix: given }) {
@@ -77,7 +78,7 @@ lockstep schema get flags/`,
     }),
     verb({
       usage: 'list',
-      summary: 'print the prefixes that have a schema',
+      summary: 'list the prefixes that have a schema',
       description: 'Prints the prefixes that have a JSON Schema.',
       examples: 'lockstep schema list',
       async run(context) {
@@ -93,8 +94,8 @@ lockstep schema get flags/`,
     }),
     verb({
       usage: 'delete <prefix>',
-      summary: 'delete the schema of a prefix',
-      description: 'Deletes the JSON Schema of a prefix. The keys stay.',
+      summary: 'delete the schema for a prefix',
+      description: 'Deletes the JSON Schema for a prefix. The keys themselves are not affected.',
       examples: `${flagsSchema}
 lockstep schema delete flags/`,
       async run(context, { prefix: given }) {
@@ -103,7 +104,7 @@ lockstep schema delete flags/`,
           exactlyOnce: true,
         });
         if (deleted === 0) throw noSchema(prefix);
-        return { json: { header }, text: `the schema of ${printableText(prefix)} is deleted\n` };
+        return { json: { header }, text: `deleted the schema for ${printableText(prefix)}\n` };
       },
     }),
   ],
@@ -131,13 +132,13 @@ export async function requireSchemas(client: Client): Promise<void> {
   const { clusterVersion = 0 } = await new Maintenance(client).status();
   if (clusterVersion >= enforcedSince) return;
   throw new Error(
-    'this store would not enforce the schema: it is an etcd, or has members before version 1.0',
+    'this store cannot enforce schemas: it is either etcd or has members older than version 1.0',
   );
 }
 
 /** Returns the folder, and the key of its schema. */
 async function placeOf(given: string): Promise<{ prefix: string; key: string }> {
-  if (given === '') throw new UsageError('a schema needs a prefix, such as config/');
+  if (given === '') throw new UsageError('a schema requires a prefix, such as config/');
   const { schemaKeyStart } = await import('@lockstep/client/protocol');
   const { folderPrefix } = await import('@lockstep/client/internal');
   const prefix = folderPrefix(given);
@@ -154,6 +155,6 @@ function withEscapes(json: string): string {
 
 function noSchema(prefix: string): Error {
   return new Error(
-    `${printableText(prefix)} has no schema; "lockstep schema list" prints the prefixes that have one`,
+    `${printableText(prefix)} has no schema; run "lockstep schema list" to see which prefixes have one`,
   );
 }

@@ -26,7 +26,7 @@ export function changeLines(io: Io, event: WatchEvent, keysOnly: boolean): strin
   const values = keysOnly
     ? []
     : isShape
-      ? ['    (the order and the types of the document)']
+      ? ['    (document metadata: property order and value types)']
       : valueRows(io, prevKv?.valueBytes, value);
   return `${[`${bold(`revision ${revision}`)} ${what} ${printable(kv.keyBytes)}${when}${who}`, ...values].join('\n')}\n`;
 }

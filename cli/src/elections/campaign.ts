@@ -51,7 +51,7 @@ async function elected(
   const lease = { ttl: times.ttl, marginMs: times.marginMs, releaseOnDeath: true };
   const election = new Election(client, name, { value, identity, priority, ...lease });
   const late = (): void =>
-    waiting.abort(new NotFree(`not elected as leader of "${name}" within ${wait}`));
+    waiting.abort(new NotFree(`not elected leader of "${name}" within ${wait}`));
   const { signal } = waiting;
   let timer: NodeJS.Timeout | undefined;
   if (waitMs !== undefined) {

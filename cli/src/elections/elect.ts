@@ -5,42 +5,45 @@ import { operandsOf, ourIdentity, UsageError, verb, waitTime } from '../shell/in
 export const elect = verb({
   usage: 'elect <name> [value] [command...]',
   shownUsage: '[options] <name> <value> [-- command...]',
-  summary: 'run a command while elected as leader, or print the leader',
+  summary: 'run a command as the elected leader, or watch who leads',
   place: 'first',
   description:
-    'Campaigns in an election, and runs a command when elected. Other clients can read ' +
-    'VALUE, for example an address. Without a command, prints the key of the term and leads ' +
-    'until Ctrl-C. With --listen, only prints each leader.',
+    'Campaigns in a leader election and runs a command once elected. VALUE is published to other ' +
+    'clients, for example to advertise an address. Without a command, prints the leader key and ' +
+    'remains leader until Ctrl-C. With --listen, only observes the election and prints each ' +
+    'leader.',
   options: {
     '--listen': 'print each leader and its value until Ctrl-C',
     '--ttl <seconds>': {
-      help: 'time after which another candidate can lead if this host has failed',
+      help: 'how long until another candidate can take over if this host fails',
       default: '10',
     },
-    '--wait <duration>': 'maximum time to wait, also for a member that answers (no limit)',
-    '--priority <number>': 'the waiting candidate with the highest priority is elected next (0)',
+    '--wait <duration>':
+      'maximum time to wait, including for the cluster to respond (default: no limit)',
+    '--priority <number>':
+      'the waiting candidate with the highest priority is elected next (default: 0)',
     '--grace <duration>':
-      'time from SIGTERM to SIGKILL when leadership is lost (a quarter of the TTL, at most 5s)',
-    '--identity <text>': 'name shown by "inspect election" (user@host pid)',
+      'time between SIGTERM and SIGKILL if leadership is lost (default: a quarter of the TTL, at most 5s)',
+    '--identity <text>': 'name shown by "inspect election" (default: user@host pid)',
   },
   help: `
-The command has in its environment:
+The command runs with these environment variables:
   LOCKSTEP_ELECTION      name of the election
-  LOCKSTEP_ELECTION_KEY  key of this term
-  LOCKSTEP_TOKEN         fencing token: larger than the token of every earlier leader
-"lockstep lock --help" describes streams, signals, exit codes, and what happens when leadership is
-lost or lockstep is killed. When the command exits, lockstep resigns and exits too.
+  LOCKSTEP_ELECTION_KEY  leader key for this term
+  LOCKSTEP_TOKEN         fencing token, greater than that of any previous leader
+See "lockstep lock --help" for standard streams, signals, exit codes, and what happens if leadership
+is lost or lockstep is killed. When the command exits, lockstep resigns and exits too.
 
-With --listen, the key and the value of each leader are printed on two lines, and again when the
-value changes. If there is no leader, a message is printed on standard error; with --output json,
-"leader" is null.`,
+With --listen, each leader's key and value are printed on two lines, and printed again whenever the
+value changes. If there is no leader, a message goes to standard error (with --output json, "leader"
+is null).`,
   examples: `
-# one leader across all hosts; when its command exits, the next candidate leads
+# one leader across all hosts; when its command exits, the next candidate takes over
 lockstep elect billing 10.0.0.1:8080 -- sleep 1
 lockstep elect billing 10.0.0.1:8080 --priority 5 --wait 30s -- sleep 1
-# the fencing token grows with each leader
+# the fencing token increases with each new leader
 lockstep elect billing host-1 -- sh -c 'echo "$LOCKSTEP_ELECTION: token $LOCKSTEP_TOKEN"'
-# lead until Ctrl-C
+# remain leader until Ctrl-C
 lockstep elect billing 10.0.0.1:8080
 lockstep elect billing --listen --output json`,
   async parse(options, command, context) {
@@ -50,11 +53,11 @@ lockstep elect billing --listen --output json`,
     const { campaign, listen } = await import('./campaign.ts');
     if (options.listen === true) {
       if (value === undefined && command === undefined) return listen(context, name);
-      throw new UsageError('--listen takes no value and no command');
+      throw new UsageError('--listen does not take a value or a command');
     }
     if (value === undefined) {
       throw new UsageError(
-        'missing value of the candidate; to only print the leader, use --listen',
+        'missing candidate value; to watch the election without campaigning, use --listen',
       );
     }
     const { wait, identity = ourIdentity() } = options;

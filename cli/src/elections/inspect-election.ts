@@ -4,7 +4,7 @@ import { printable, verb, withClient } from '../shell/index.ts';
 
 export const inspectElection = verb({
   usage: 'election <name>',
-  summary: 'print the leader and the candidates of an election',
+  summary: "show an election's leader and candidates",
   description:
     'Prints the leader with its value, fencing token and priority, and the waiting ' +
     'candidates in order.',
@@ -47,13 +47,13 @@ function sentences(name: string, { leader, waiting }: ElectionState): string {
   const shown = `"${printable(Buffer.from(name))}"`;
   const rows =
     leader === undefined
-      ? [`nobody leads ${shown}`]
+      ? [`${shown} has no leader`]
       : [
           `${shown} is led by ${holderName(leader)}`,
           `  ${factsOf(leader)}`,
-          `  it proposes: ${proposalOf(leader)}`,
+          `  value: ${proposalOf(leader)}`,
         ];
-  if (waiting.length > 0) rows.push(`${waiting.length} waiting, in line:`);
+  if (waiting.length > 0) rows.push(`${waiting.length} waiting, in queue order:`);
   for (const one of waiting) rows.push(`  ${holderName(one)}, ${factsOf(one)}`);
   return `${rows.join('\n')}\n`;
 }
@@ -69,7 +69,7 @@ function factsOf(one: ElectionCandidate): string {
 }
 
 function proposalOf({ value }: ElectionCandidate): string {
-  return value === undefined ? '(no text)' : printable(Buffer.from(value));
+  return value === undefined ? '(not a string)' : printable(Buffer.from(value));
 }
 
 function sinceOf({ since }: ElectionCandidate): string {

@@ -26,15 +26,15 @@ test('filePerKey refuses keys that are no path in the directory, and writes the 
   const long = `p/${'x'.repeat(256)}`;
   for (const [key, why] of [
     ['p/', /is equal to the prefix/],
-    ['p//etc', /begins with "\/"/],
-    ['p/a//b', /empty part/],
-    ['p/a/', /empty part/],
+    ['p//etc', /starts with "\/"/],
+    ['p/a//b', /empty segment/],
+    ['p/a/', /empty segment/],
     ['p/..', /cannot contain "\.\."/],
     ['p/a/../../b', /cannot contain "\.\."/],
     ['p/./b', /cannot contain "\."/],
-    ['p/a\0b', /zero byte/],
+    ['p/a\0b', /null byte/],
     ['p/.lockstep-files.json', /reserved/],
-    [long, /at most 255 bytes/],
+    [long, /longer than 255 bytes/],
     [Buffer.from([0x70, 0x2f, 0xff]), /not valid UTF-8/],
   ] as const) {
     const { files, problems } = layout(key, 'p/fine');
@@ -47,10 +47,10 @@ test('filePerKey refuses keys that are no path in the directory, and writes the 
 test('if a name is both a file and a directory, the key that was created first is written', () => {
   const late = layout('p/db/host', 'p/db', 'p/db/port');
   assert.deepEqual(late.files, ['db/host', 'db/port']);
-  assert.deepEqual(late.problems, [
-    'cannot write p/db: other keys are in a directory of this name',
-  ]);
+  assert.deepEqual(late.problems, ['cannot write p/db: other keys use this name as a directory']);
   const early = layout('p/a/b', 'p/a/b/c/d');
   assert.deepEqual(early.files, ['a/b']);
-  assert.deepEqual(early.problems, ['cannot write p/a/b/c/d: "a/b" is the file of another key']);
+  assert.deepEqual(early.problems, [
+    'cannot write p/a/b/c/d: "a/b" is already the file for another key',
+  ]);
 });

@@ -18,8 +18,8 @@ export function filePerKey(values: readonly NamedValue[]): Layout {
     const blocking = parents.find((directory) => files.has(directory));
     const fault =
       nameFault(name) ??
-      (directories.has(name ?? '') ? 'other keys are in a directory of this name' : undefined) ??
-      (blocking === undefined ? undefined : `"${blocking}" is the file of another key`);
+      (directories.has(name ?? '') ? 'other keys use this name as a directory' : undefined) ??
+      (blocking === undefined ? undefined : `"${blocking}" is already the file for another key`);
     if (name === undefined || fault !== undefined) {
       problems.push(`cannot write ${printable(key)}: ${fault}`);
       continue;
@@ -40,14 +40,14 @@ export function directoriesOf(name: string): string[] {
 export function nameFault(name: string | undefined): string | undefined {
   if (name === undefined) return 'the key is not valid UTF-8';
   if (name === '') return 'the key is equal to the prefix, so there is no file name';
-  if (name.startsWith('/')) return 'the file name begins with "/"';
-  if (name.includes('\0')) return 'a file name cannot contain a zero byte';
+  if (name.startsWith('/')) return 'the file name starts with "/"';
+  if (name.includes('\0')) return 'a file name cannot contain a null byte';
   for (const part of name.split('/')) {
-    if (part === '') return 'the file name has an empty part; "/" separates directories';
+    if (part === '') return 'the path has an empty segment ("/" separates directories)';
     if (part === '.' || part === '..') return `a file name cannot contain "${part}"`;
-    if (part.startsWith(reservedStart)) return `names with ${reservedStart} are reserved`;
+    if (part.startsWith(reservedStart)) return `names starting with ${reservedStart} are reserved`;
     if (Buffer.byteLength(part) > nameBytesMax)
-      return `a file name has at most ${nameBytesMax} bytes`;
+      return `a file name cannot be longer than ${nameBytesMax} bytes`;
   }
   return undefined;
 }

@@ -46,11 +46,13 @@ export class FileRecord {
     }
     const content = parsed(text);
     if (content === undefined) {
-      throw new Error(`${path} is damaged: delete it; files of deleted keys then stay`);
+      throw new Error(
+        `${path} is corrupt: delete it to continue (files for keys that were already deleted will not be cleaned up)`,
+      );
     }
     if (content.prefix !== prefix) {
       throw new UsageError(
-        `${directory} holds the files of the prefix "${content.prefix}": use another directory, or delete ${path}`,
+        `${directory} is already synced with the prefix "${content.prefix}": use another directory, or delete ${path}`,
       );
     }
     return new FileRecord(path, content);

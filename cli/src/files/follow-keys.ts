@@ -155,7 +155,7 @@ async function filePlace(path: string): Promise<FilesPlace> {
     () => path.endsWith('/'),
   );
   if (isDirectory)
-    throw new UsageError(`${path} is a directory; --format requires the name of a file`);
+    throw new UsageError(`${path} is a directory, but --format requires a file name`);
   const real = await realpath(path).catch(() => resolve(path));
   const file = basename(real);
   const directory = dirname(real);
@@ -201,7 +201,7 @@ async function follow(
         return exitCode;
       }
       const waitMs = canRetry ? queue.retry(run) : undefined;
-      const next = waitMs === undefined ? '' : `; next attempt in ${waitMs} ms`;
+      const next = waitMs === undefined ? '' : `; retrying in ${waitMs} ms`;
       for (const failure of failures) warn(context.io, `${failure}${next}`);
     }
     await following;
@@ -227,19 +227,19 @@ async function openFolders(
         report: ({ message }) =>
           warn(
             context.io,
-            `${printableText(message)}\n  the files stay as they are until the store serves the keys again`,
+            `${printableText(message)}\n  leaving the files unchanged until the keys can be read again`,
           ),
       });
     } catch (error) {
       const isAway = error instanceof LockstepError && error.code === 'unavailable';
       if (signal.aborted || !isAway) throw error;
       if (once) {
-        warn(context.io, 'the store does not answer, so the files stay as they are');
+        warn(context.io, 'the store is not responding, so the files were left unchanged');
         throw error;
       }
       const { message } = describeFailure(error, context);
       if (!hasReported) {
-        warn(context.io, `${message}\n  the files stay as they are until a member answers`);
+        warn(context.io, `${message}\n  leaving the files unchanged until a member responds`);
       }
     }
   }
@@ -269,10 +269,10 @@ function warningsOf(
   // With defaults, the files have content although one of the two prefixes is mistyped.
   const results =
     folders.length > 1
-      ? [', so only the defaults are written', ', so no default is written']
+      ? [', so only the defaults are written', ', so no defaults are applied']
       : [''];
   return folders.flatMap(({ prefix, values, outer }, at) => {
-    if (values.length === 0 && isFirst) return `no key begins with "${prefix}"${results[at]}`;
+    if (values.length === 0 && isFirst) return `no keys found under "${prefix}"${results[at]}`;
     if (hidden.length === 0) return [];
     const texts = new Map(values.map(({ name = '', value }) => [name, textOf(value) ?? '']));
     const doubt = doubtOfTypes(prefix, { values: texts, outer }, hidden);
@@ -325,16 +325,18 @@ function lossWarnings(
   lost: readonly string[],
   file: string | undefined,
 ): string[] {
-  const orDelete = file === undefined ? '' : `, or you delete ${file} and start again`;
+  const orDelete = file === undefined ? '' : ` (or delete ${file} and restart)`;
   if (empty !== undefined)
     return [
-      `no key begins with "${empty}"; the files stay as they are until it has settings again${orDelete}`,
+      `no keys found under "${empty}"; leaving the files unchanged until it has settings again${orDelete}`,
     ];
   if (lost.length === 0) return [];
   const until =
-    file === undefined ? 'these files stay until they' : `${file} stays as it is until these names`;
+    file === undefined
+      ? 'keeping these files until their keys'
+      : `leaving ${file} unchanged until these keys`;
   const names = printableText(listed(lost, ', '));
-  return [`the store has lost its data; ${until} have keys again${orDelete}: ${names}`];
+  return [`the store has lost its data; ${until} exist again${orDelete}: ${names}`];
 }
 
 interface Store {
@@ -400,13 +402,13 @@ async function update(
     await show(context, { json: { written, deleted }, text: rows.map(printableText) });
   if (failures.length > 0) {
     if (command !== undefined)
-      failures.push('the command does not run until all files are written');
+      failures.push('the command will not run until all files are written');
     return { exitCode: exitCodes.refused, failures, canRetry: true };
   }
   if (command !== undefined && record.needsRun) {
     const failure = await command.run(context.childEnv(), new Uint8Array());
     if (failure !== undefined) {
-      const failures = [`the command failed after a change of files: ${failure}`];
+      const failures = [`the command failed after the files changed: ${failure}`];
       return { exitCode: exitCodes.commandFailed, failures, canRetry: policy.retries };
     }
     await record.ran().catch((error: unknown) => warn(io, messageOf(error)));

@@ -146,7 +146,8 @@ export class WrittenFiles {
       if (stats === undefined) break;
       if (stats.isSymbolicLink()) throw new OccupiedError(`${path} is a symbolic link`);
       if (isLast && stats.isFile()) return { path, stats };
-      if (isLast) throw new OccupiedError('there is a directory or special file of this name');
+      if (isLast)
+        throw new OccupiedError('a directory or special file with this name already exists');
       if (!stats.isDirectory()) throw new OccupiedError(`${path} is not a directory`);
     }
     return { path: this.#at(name), stats: undefined };

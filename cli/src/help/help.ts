@@ -16,7 +16,7 @@ export const helpVerbs = [
 # bash: for the current shell, or for all new shells
 source <(lockstep completion bash)
 echo 'source <(lockstep completion bash)' >> ~/.bashrc
-# zsh: for all new shells (needs compinit in ~/.zshrc)
+# zsh: for all new shells (requires compinit in ~/.zshrc)
 echo 'source <(lockstep completion zsh)' >> ~/.zshrc
 # fish: for all new shells
 mkdir -p ~/.config/fish/completions
@@ -28,10 +28,10 @@ lockstep completion fish > ~/.config/fish/completions/lockstep.fish`,
   }),
   verb({
     usage: 'help [topic...]',
-    summary: 'print the help of a command or topic',
+    summary: 'show help for a command or topic',
     connects: false,
     description:
-      'Prints the help of a command, or of a topic: commands, exit-codes or environment.',
+      'Prints help for a command, or for one of these topics: commands, exit-codes, environment.',
     examples: `
 lockstep help commands
 lockstep help put
@@ -66,5 +66,5 @@ function commandAt(program: Command, words: readonly string[]): Command {
 function validTopics(command: Command): string {
   if (command.commands.length === 0) return `${command.name()} has no subcommands`;
   if (command.parent !== null) return validCommands(command);
-  return `valid topics are ${Object.keys(topics).join(', ')}, and each command that "lockstep help commands" lists`;
+  return `valid topics are ${Object.keys(topics).join(', ')}, or any command listed by "lockstep help commands"`;
 }

@@ -54,6 +54,6 @@ function descriptionOf(option: Option): string {
     new RegExp(`\\b${choice}\\b`).test(option.description);
   const extra = argChoices.every(isNamed) ? [] : [argChoices.join(', ')];
   const { defaultValue } = option;
-  if (typeof defaultValue === 'string') extra.push(`default ${defaultValue}`);
+  if (typeof defaultValue === 'string') extra.push(`default: ${defaultValue}`);
   return extra.length === 0 ? option.description : `${option.description} (${extra.join('; ')})`;
 }

@@ -6,8 +6,8 @@ import { pathOf, placeOf } from '../shell/index.ts';
 /** Verbs by their headings, in the order of the help. */
 export type Sections = ReadonlyMap<string, readonly Command[]>;
 
-const firstHeading = 'Start with these:';
-const extrasHeading = 'Extras, which keep working but get no new features:';
+const firstHeading = 'Common commands:';
+const extrasHeading = 'Extras (supported, but no new features are planned):';
 
 /** Returns the few verbs of `lockstep --help`. */
 export function firstSections(program: Command): Sections {
@@ -37,9 +37,9 @@ export function commandsTopic(program: Command): string {
   const width = Math.max(...names.map((name) => name.length));
   const rowOf = (verb: Command): string => `  ${nameOf(verb).padEnd(width)}  ${verb.summary()}\n`;
   return [
-    'Commands of lockstep. Each has its own help, such as "lockstep reboot init --help".\n',
+    'All lockstep commands. Each has its own help, for example "lockstep reboot init --help".\n',
     ...sections.map(([heading, verbs]) => `${heading}\n${verbs.map(rowOf).join('')}`),
-    'Put "--" before a key or value that begins with "-": lockstep put -- -key -value\n',
+    'Put "--" before a key or value that starts with "-": lockstep put -- -key -value\n',
   ].join('\n');
 }
 
@@ -49,7 +49,7 @@ export function validCommands({ commands }: Command): string {
   const first = commands.filter(isFirst);
   return first.length === 0
     ? `valid commands are ${names(commands)}`
-    : `common commands are ${names(first)}\n  "lockstep help commands" lists all`;
+    : `common commands are ${names(first)}\n  "lockstep help commands" lists all of them`;
 }
 
 function isFirst(verb: Command): boolean {

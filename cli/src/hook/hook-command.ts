@@ -30,7 +30,7 @@ export class HookCommand {
       runMs += reminderMs;
       warn(
         this.#io,
-        `the command has run for ${runMs / 1000} s; later changes wait until it exits`,
+        `the command has been running for ${runMs / 1000} s; further changes are on hold until it exits`,
       );
     }, reminderMs);
     const exit = await group.exited;

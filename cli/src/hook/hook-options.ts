@@ -1,8 +1,9 @@
 import { durationMs, type OptionsOf, UsageError } from '../shell/index.ts';
 
 export const hookOptions = {
-  '--settle <duration>': 'run the command once after changes, when none came for this time',
-  '--retry': 'run a failed command again, after 250ms and then growing waits up to 1m',
+  '--settle <duration>':
+    'debounce: run the command once, after no changes have arrived for this long',
+  '--retry': 'retry a failed command with exponential backoff, from 250ms up to 1m',
 };
 
 type HookOptions = OptionsOf<typeof hookOptions>;

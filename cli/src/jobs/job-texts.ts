@@ -39,7 +39,7 @@ export function checkAnswer(jobs: readonly JobStatus[], prefix: string): Answer 
   const lines = troubled.flatMap((job) => jobProblems(job).map((one) => problemLine(job, one)));
   if (jobs.length === 0) lines.push(nothing(prefix));
   const paused = jobs.filter(({ pause }) => pause !== undefined).length;
-  const fine = `no job needs attention (${jobs.length} checked, ${paused} paused)`;
+  const fine = `no jobs need attention (${jobs.length} checked, ${paused} paused)`;
   return {
     json: troubled.map(reply),
     text: lines.length === 0 ? [fine] : lines,
@@ -49,8 +49,8 @@ export function checkAnswer(jobs: readonly JobStatus[], prefix: string): Answer 
 
 function nothing(prefix: string): string {
   return prefix === ''
-    ? 'there are no jobs'
-    : `there is no job whose name begins with "${printableText(prefix)}"`;
+    ? 'no jobs found'
+    : `no jobs found with the prefix "${printableText(prefix)}"`;
 }
 
 function problemLine({ name }: JobStatus, { summary, detail }: JobProblem): string {
@@ -66,7 +66,7 @@ function unsaidProblems(job: JobStatus): readonly JobProblem[] {
 /** Returns the warning for a pause that replicas ignore. */
 export function ignoredText({ ignoredBy }: JobPause): string | undefined {
   if (ignoredBy.length === 0) return undefined;
-  return `replicas of version 1.0 ignore the pause, and run the job when they lead: ${ignoredBy.map(holderName).join(', ')}`;
+  return `replicas on version 1.0 ignore the pause and will run the job if they become leader: ${ignoredBy.map(holderName).join(', ')}`;
 }
 
 function reply(job: JobStatus): object {
@@ -96,7 +96,7 @@ function row(job: JobStatus): string[] {
 
 function leaderOf({ leader, schedule }: JobStatus): string | undefined {
   return schedule?.kind === 'command'
-    ? 'the first host to get the lock'
+    ? 'whichever host acquires the lock first'
     : leader && holderName(leader);
 }
 
@@ -111,7 +111,7 @@ function sentences(job: JobStatus): string[] {
     pause && ignoredText(pause),
     `last run: ${run}`,
     lastMissedAt && `last missed: ${lastMissedAt.toISOString()}`,
-    `leader: ${leaderOf(job) ?? 'none, so no run starts'}`,
+    `leader: ${leaderOf(job) ?? 'none, so no runs will start'}`,
     ...unsaidProblems(job).map((problem) => `needs attention: ${problemLine(job, problem)}`),
   ];
   return lines.filter((line) => line !== undefined);
@@ -122,15 +122,15 @@ function nextOf({ nextAt, pause, lastRun, schedule }: JobStatus): string {
     const since = pause.at === undefined ? '' : ` since ${pause.at.toISOString()}`;
     return `paused${pause.by && ` by ${printableText(pause.by)}`}${since}`;
   }
-  if (lastRun?.retryAt !== undefined) return `a retry at ${lastRun.retryAt.toISOString()}`;
+  if (lastRun?.retryAt !== undefined) return `retry at ${lastRun.retryAt.toISOString()}`;
   if (nextAt === undefined) return schedule?.kind === 'command' ? 'when cron starts it' : 'unknown';
   const isLate = nextAt.getTime() < Date.now() - lateAfterMs;
-  return `${isLate ? 'late since ' : ''}${nextAt.toISOString()}`;
+  return `${isLate ? 'overdue since ' : ''}${nextAt.toISOString()}`;
 }
 
 function resultOf({ state, error, attempt, wasStopped }: JobRunStatus): string {
-  const withoutEnd = wasStopped ? 'interrupted' : 'end unknown';
-  const how = `${state === 'unknown' ? withoutEnd : state}${attempt === undefined ? '' : ` in attempt ${attempt}`}`;
+  const withoutEnd = wasStopped ? 'interrupted' : 'outcome unknown';
+  const how = `${state === 'unknown' ? withoutEnd : state}${attempt === undefined ? '' : ` on attempt ${attempt}`}`;
   return error === undefined || state === 'unknown' ? how : `${how}: ${printableText(error)}`;
 }
 
@@ -150,7 +150,7 @@ function scheduleLine(schedule: JobSchedule | undefined): string {
     case 'period':
       return `schedule: every ${schedule.everyMs / 1_000} s`;
     case 'command':
-      return 'schedule: that of the crontab or timer that starts the command';
+      return 'schedule: set by the crontab or timer that starts the command';
     case undefined:
       return 'schedule: unknown';
   }
@@ -176,7 +176,7 @@ function timesOf(result: JobResult): string {
   const lateMs = startedAt.getTime() - scheduledAt.getTime();
   const seconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`;
   return [
-    lateMs >= 1_000 && `started ${seconds(lateMs)} later`,
+    lateMs >= 1_000 && `started ${seconds(lateMs)} late`,
     'endedAt' in result && `took ${seconds(result.endedAt.getTime() - startedAt.getTime())}`,
   ]
     .filter(Boolean)

@@ -14,21 +14,22 @@ import {
 export const jobs = verb({
   usage: 'jobs [prefix] [name]',
   shownUsage: '[options] [prefix | run NAME | pause NAME | resume NAME | remove NAME]',
-  summary: 'print, check, run, pause and remove scheduled jobs',
+  summary: 'list, check, run, pause and remove scheduled jobs',
   place: 'first',
   description:
-    'Prints the jobs of Node services (PeriodicJob) and of cron (lock --once-within): the next ' +
-    'run, the last run with its result, and the leader, which runs the job. With PREFIX, only ' +
-    'jobs whose names begin with it. With the whole name of a job, also its schedule and its ' +
-    'last 20 results.',
+    'Lists scheduled jobs, both from Node services (PeriodicJob) and from cron (lock ' +
+    '--once-within). For each job, shows the next run, the last run and its result, and the ' +
+    'leader that runs it. PREFIX limits the list to jobs whose names start with it. If PREFIX is ' +
+    "a job's full name, its schedule and last 20 results are shown too.",
   options: {
-    '--check': 'print only what needs attention; exit with 5 if a job does, or if there is no job',
+    '--check':
+      'print only jobs that need attention; exit with 5 if there are any, or if no jobs are found',
   },
   help: `
-  jobs run NAME     asks the leader for one run, also during a pause, and ends when it has started
-  jobs pause NAME   lets no scheduled run start on any replica; a run in progress continues
-  jobs resume NAME  ends the pause; the runs of the pause are not made up for
-  jobs remove NAME  deletes the history and the pause of a job that no program runs any more`,
+  jobs run NAME     trigger one run on the leader, even if paused, and wait for it to start
+  jobs pause NAME   stop scheduling runs on all replicas; a run in progress continues
+  jobs resume NAME  resume scheduling; runs skipped during the pause are not made up
+  jobs remove NAME  delete the history and pause state of a job that no program runs anymore`,
   examples: `
 lockstep jobs
 lockstep jobs mail/ --output table`,
@@ -72,7 +73,7 @@ const orders: Readonly<Record<string, Order>> = {
         ? new UsageError(error.message)
         : error;
     });
-    return { line: `run ${run.number} has started`, facts: run };
+    return { line: `run ${run.number} started`, facts: run };
   },
   async pause(client, name, { io }) {
     const { pauseJob } = await import('@lockstep/election');
@@ -92,7 +93,10 @@ const orders: Readonly<Record<string, Order>> = {
     const { jobsNamed } = await import('@lockstep/election/internal');
     const [, command] = await jobsNamed(client, name);
     await removeJob(client, name);
-    return { line: command ? 'removed in Node; the job under cron stays' : 'removed', facts: {} };
+    return {
+      line: command ? 'removed the Node job; the cron job with the same name was kept' : 'removed',
+      facts: {},
+    };
   },
 };
 
@@ -103,7 +107,7 @@ async function refuseCommand(client: Client, name: string, order: string): Promi
     order === 'resume' ? (await jobsNamed(client, name))[0] : await inspectJob(client, name);
   if (job.schedule?.kind !== 'command') return;
   throw new UsageError(
-    `${JSON.stringify(name)} is a command that cron starts: run or pause it on its hosts`,
+    `${JSON.stringify(name)} is started by cron, so it can only be run or paused on its own hosts`,
   );
 }
 
@@ -111,7 +115,7 @@ function orderOf(word: string): Order {
   const order = Object.hasOwn(orders, word) ? orders[word] : undefined;
   if (order !== undefined) return order;
   throw new UsageError(
-    `"${printableText(word)}" is not run, pause, resume or remove; to list jobs, give one prefix`,
+    `unknown action "${printableText(word)}": expected run, pause, resume or remove; to list jobs, pass a single prefix`,
   );
 }
 
@@ -120,7 +124,7 @@ async function list(context: Context, prefix: string, check: boolean): Promise<A
   const { checkAnswer, listAnswer } = await import('./job-texts.ts');
   if (check) return checkAnswer(found, prefix);
   const lacksName = found.length === 0 && Object.hasOwn(orders, prefix);
-  const hint = `to ${prefix} a job, add its name`;
+  const hint = `to ${prefix} a job, specify its name`;
   return {
     ...listAnswer(found, prefix),
     warnings: lacksName && context.io.stderr.isTTY === true ? [hint] : [],
@@ -139,7 +143,7 @@ async function readableJobs(client: Client, prefix: string): Promise<readonly Jo
     const named = prefix === '' ? [] : await jobsNamed(client, prefix).catch(() => []);
     if (named.some(jobExists)) return named;
     const hint =
-      'give the whole name of a job, or a prefix whose keys you may read, such as: lockstep jobs mail/';
+      "specify a job's full name, or a prefix that you have permission to read, for example: lockstep jobs mail/";
     throw new DeniedError(error.code, `${error.message}\n  ${hint}`, { cause: error });
   }
 }

@@ -19,9 +19,10 @@ export const del = verb({
   summary: 'delete keys',
   place: 'first',
   description:
-    'Deletes a key, or the range [key, range_end), and prints the number of deleted keys. ' +
-    'On a terminal, it first shows a range or the whole store, and asks.',
-  options: { ...delOptions, '--yes': 'do not ask' },
+    'Deletes a key, or the range [key, range_end), and prints the number of keys deleted. On a ' +
+    'terminal, deleting a range or the whole store first lists the keys and asks for ' +
+    'confirmation.',
+  options: { ...delOptions, '--yes': 'do not ask for confirmation' },
   examples: `
 lockstep del hello
 # all keys with a prefix; prints the deleted key-value pairs
@@ -45,7 +46,7 @@ lockstep del config/ --prefix --prev-kv`,
 });
 
 async function isConfirmed(io: Io, client: Client, selector: WatchSelector): Promise<boolean> {
-  const what = 'key' in selector ? 'from the first key up to the second' : 'of the store';
+  const what = 'key' in selector ? 'from the first key up to the second' : 'in the store';
   let listed: RangeReply;
   try {
     listed = await client.range(selector, { keysOnly: true, limit: shownKeysMax });
@@ -59,6 +60,6 @@ async function isConfirmed(io: Io, client: Client, selector: WatchSelector): Pro
   if (count === 0) return true;
   const rows = kvs.map(({ keyBytes }) => `  ${printable(keyBytes)}`);
   if (count > kvs.length) rows.push(`  and ${count - kvs.length} more`);
-  warn(io, [`this deletes all keys ${what}:`, ...rows].join('\n'));
+  warn(io, [`this will delete all keys ${what}:`, ...rows].join('\n'));
   return isAffirmed(io, count === 1 ? 'Delete this key?' : `Delete these ${count} keys?`);
 }

@@ -33,7 +33,7 @@ export async function runHook(
       command.run(eventEnvironment(event, env), event.kv.valueBytes);
     const report = (event: WatchEvent, failure: string, next = ''): void => {
       const then = signal.aborted
-        ? `; to repeat this event, start with --rev ${event.revision}`
+        ? `; to replay this event, restart with --rev ${event.revision}`
         : next;
       warn(io, `the command failed ${describe(event)}: ${failure}${then}`);
     };
@@ -76,7 +76,7 @@ async function runForLatest(
 ): Promise<boolean> {
   const { signal, exitOnError, policy } = hook;
   const queue = new RunQueue<WatchEvent>(policy, (event) =>
-    hook.report(event, 'too many failed runs are waiting', '; giving up'),
+    hook.report(event, 'too many failed runs are waiting to be retried', '; giving up'),
   );
   const stop = (): void => queue.end();
   signal.addEventListener('abort', stop, { once: true });
@@ -96,7 +96,7 @@ async function runForLatest(
       const failure = await hook.run(next.item);
       if (failure === undefined) continue;
       const waitMs = signal.aborted ? undefined : queue.retry(next);
-      hook.report(next.item, failure, waitMs === undefined ? '' : `; next attempt in ${waitMs} ms`);
+      hook.report(next.item, failure, waitMs === undefined ? '' : `; retrying in ${waitMs} ms`);
       if (exitOnError && !signal.aborted) return false;
     }
   } finally {
@@ -114,5 +114,5 @@ async function* eventsOf(watch: Watch, { io }: Hook): AsyncGenerator<WatchEvent,
 }
 
 function describe({ type, kv, revision }: WatchEvent): string {
-  return `for the ${type} of ${printable(kv.keyBytes)} at revision ${revision}`;
+  return `for the ${type} event on ${printable(kv.keyBytes)} at revision ${revision}`;
 }

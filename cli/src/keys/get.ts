@@ -25,7 +25,7 @@ export const get = verb({
     'Reads a key, or the range [key, range_end). Prints each key and its value on two lines.',
   options: {
     ...getOptions,
-    '--watch': 'also print later changes until Ctrl-C',
+    '--watch': 'keep printing changes until Ctrl-C',
   },
   examples: `
 # one key, or all keys with a prefix
@@ -75,7 +75,7 @@ async function getAndWatch(
         return exitCodes.ok;
       } catch (error) {
         if (!(error instanceof WatchCompactedError)) throw error;
-        warn(context.io, 'events were missed; these are the present keys');
+        warn(context.io, 'missed some events; printing the current keys again');
       }
     }
   });

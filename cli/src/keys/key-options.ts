@@ -13,8 +13,8 @@ import { selectionOptions } from './selection.ts';
 export const putOptions = {
   '--prev-kv': 'print the previous key-value pair',
   '--lease <id>': 'attach the key to this lease',
-  '--ignore-value': 'keep the current value of the key',
-  '--ignore-lease': 'keep the current lease of the key',
+  '--ignore-value': "keep the key's current value",
+  '--ignore-lease': "keep the key's current lease",
 };
 
 export const getOptions = {

@@ -12,15 +12,15 @@ export const keyVerbs = [
     usage: 'put <key> [value]',
     summary: 'write a key',
     place: 'first',
-    description: 'Writes a key. Without VALUE, reads the value from standard input.',
+    description: 'Writes a key. If VALUE is omitted, the value is read from standard input.',
     options: putOptions,
     examples: `
-# write a key, and read it
+# write a key and read it back
 lockstep put hello world
 lockstep get hello
-# write the output of another program
+# store the output of another program
 date | lockstep put config/date
-# attach a key to a lease, which deletes the key when it expires
+# attach a key to a lease, so that it is deleted when the lease expires
 lockstep lease grant 600 --id 1
 lockstep put workers/a busy --lease 1`,
     async run(context, { key, value, ...options }) {
@@ -39,7 +39,8 @@ lockstep put workers/a busy --lease 1`,
   verb({
     usage: 'txn',
     summary: 'run several operations in one transaction',
-    description: 'Runs put, get and del operations in one transaction, depending on conditions.',
+    description:
+      'Atomically checks conditions and runs put, get and del operations based on the result.',
     options: { '-i, --interactive': 'prompt for each section of the input' },
     help: `
 Standard input has three sections, each terminated by an empty line: conditions, requests to run if
@@ -52,8 +53,8 @@ all conditions are true, and requests to run otherwise. For example:
 
   put key1 "created key1"
 
-Conditions compare version, create, mod, value or lease with = != < or >. Words can be in double
-quotes with Go escapes (\\n, \\x00), or in single quotes without escapes.`,
+Conditions compare version, create, mod, value or lease using =, !=, < or >. Arguments can be
+double-quoted with Go escapes (\\n, \\x00), or single-quoted without escapes.`,
     examples: `
 # create a key, or read it if it exists
 printf '%s\\n' 'create("owner") = "0"' '' 'put owner me' '' 'get owner' '' | lockstep txn`,
@@ -70,7 +71,7 @@ const inputBytesMax = 10 * 1024 * 1024;
 
 async function readAll({ io }: Context): Promise<Uint8Array> {
   if (io.stdin.isTTY === true)
-    warn(io, 'reading the value from the terminal; press Ctrl-D after it');
+    warn(io, 'reading the value from the terminal; press Ctrl-D to finish');
   const chunks: Uint8Array[] = [];
   let size = 0;
   for await (const chunk of io.stdin) {
@@ -78,7 +79,7 @@ async function readAll({ io }: Context): Promise<Uint8Array> {
     chunks.push(bytes);
     size += bytes.length;
     if (size > inputBytesMax) {
-      throw new UsageError('the value is too large: no member takes more than 10 MiB');
+      throw new UsageError('the value is too large: members accept at most 10 MiB');
     }
   }
   return Buffer.concat(chunks);
@@ -90,7 +91,7 @@ async function readAll({ io }: Context): Promise<Uint8Array> {
  * @throws UsageError if no input would erase a value.
  */
 async function checkEmptyInput({ io }: Context, client: Client, key: string): Promise<void> {
-  const advice = `if you mean an empty value: lockstep put KEY ''`;
+  const advice = "to set an empty value explicitly, run: lockstep put KEY ''";
   const { fd } = io.stdin;
   if (fd !== undefined && fstatSync(fd).isCharacterDevice()) {
     const { DeniedError } = await import('@lockstep/client');
@@ -99,7 +100,10 @@ async function checkEmptyInput({ io }: Context, client: Client, key: string): Pr
       if (!(error instanceof DeniedError)) throw error;
     });
     if (now?.valueBytes.length)
-      throw new UsageError(`no value was given, so the key keeps its value; ${advice}`);
+      throw new UsageError(`no value was given, so the key was not changed; ${advice}`);
   }
-  warn(io, `no value was given and the input is empty, so the key becomes empty; ${advice}`);
+  warn(
+    io,
+    `no value was given and standard input is empty, so the key will be set to an empty value; ${advice}`,
+  );
 }

@@ -3,7 +3,9 @@ import { type Io, warn } from '../shell/index.ts';
 
 export function warnIfReplaced(io: Io, item: WatchMark | { readonly type: 'events' }): void {
   if (item.type !== 'relisted' || item.reset === undefined) return;
-  const why = 'it was restored from a backup or had lost its data';
-  const missed = item.complete ? '' : '; keys that have vanished get an event only with --initial';
-  warn(io, `the store was replaced: ${why}; each of its keys was delivered as a put${missed}`);
+  const why = 'it was restored from a backup or lost its data';
+  const missed = item.complete
+    ? ''
+    : '; keys that no longer exist are reported only with --initial';
+  warn(io, `the store was replaced (${why}), so all current keys were delivered as puts${missed}`);
 }

@@ -54,6 +54,6 @@ export function notesOfOmission(results: readonly Omission[]): string[] {
     ({ prevKvsOmitted, more, kvs }) => prevKvsOmitted || (more && kvs?.length === 0),
   );
   return isOmitted
-    ? ['the request has run, but its keys and values are too large to be shown']
+    ? ['the request was applied, but the returned keys and values are too large to display']
     : [];
 }

@@ -37,9 +37,9 @@ export function isFolderName(selector: WatchSelector): boolean {
 function nothingIn(selector: WatchSelector): string {
   if ('prefix' in selector) {
     const { prefix } = selector;
-    return prefix === '' ? 'the store has no keys' : `no key begins with ${JSON.stringify(prefix)}`;
+    return prefix === '' ? 'the store is empty' : `no keys start with ${JSON.stringify(prefix)}`;
   }
-  if (!('key' in selector) || 'rangeEnd' in selector) return 'the range has no keys';
-  const hint = isFolderName(selector) ? '; for the keys that begin with it, add --prefix' : '';
-  return `the key ${JSON.stringify(selector.key)} does not exist${hint}`;
+  if (!('key' in selector) || 'rangeEnd' in selector) return 'no keys in this range';
+  const hint = isFolderName(selector) ? '; to treat it as a prefix, add --prefix' : '';
+  return `key ${JSON.stringify(selector.key)} does not exist${hint}`;
 }

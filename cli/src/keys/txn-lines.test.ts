@@ -28,7 +28,7 @@ test('parseCompare accepts the same conditions as etcdctl', () => {
 
 test('parseCompare refuses an invalid condition, and names the valid syntax', () => {
   for (const [line, expected] of [
-    ['mod(k) = 0', /mod\(k\) = 0 is not a comparison; an example is mod\("key1"\) > "0"/],
+    ['mod(k) = 0', /mod\(k\) = 0 is not a comparison; for example: mod\("key1"\) > "0"/],
     [
       'foo("k") = "1"',
       /unknown target "foo"; valid targets are version, create, mod, value, lease/,
@@ -39,12 +39,12 @@ test('parseCompare refuses an invalid condition, and names the valid syntax', ()
     ['mod("k") >= "1"', /unknown operator ">="; valid operators are = != < >/],
     ['mod("k") == "1"', /unknown operator "=="/],
     ['mod("k") "1"', /missing operator/],
-    ['mod("k") = 1', /the value to compare with must be in double quotes/],
-    ['mod("k") =', /the value to compare with must be in double quotes/],
+    ['mod("k") = 1', /the comparison value must be in double quotes/],
+    ['mod("k") =', /the comparison value must be in double quotes/],
     ['mod("k") = "1" junk', /unexpected "junk"/],
     ['mod("k") = "x"', /"x" is not a valid mod: it must be a whole number/],
     ['mod("k") = "-1"', /"-1" is not a valid mod/],
-    ['lease("k") = "beef"', /for hexadecimal write 0xbeef/],
+    ['lease("k") = "beef"', /for hexadecimal, use 0xbeef/],
   ] as const) {
     assert.throws(() => parseCompare(line), { name: 'UsageError', message: expected }, line);
   }
@@ -81,7 +81,7 @@ test('parseStep refuses an invalid operation, and names the valid ones', () => {
     ['put a b c', /too many arguments/],
     ['put a b --ignore-value', /cannot be used together/],
     ['put a b --lease 1 --ignore-lease', /cannot be used together/],
-    ['put a b --lease x', /--lease is "x"; it must be a 64-bit whole number/],
+    ['put a b --lease x', /--lease is "x"; it must be a 64-bit integer/],
     ['get', /missing required argument 'key'/],
     ['get a --prefx', /unknown option '--prefx'\n\(Did you mean --prefix\?\)/],
     ['get a --help', /unknown option '--help'/],

@@ -44,7 +44,7 @@ const targetNames = [
 ] as const;
 const condition = /^(\w+)\s*\(\s*(?=")/;
 const operators: readonly string[] = ['=', '!=', '<', '>'] satisfies CompareOperator[];
-const example = 'an example is mod("key1") > "0"';
+const example = 'for example: mod("key1") > "0"';
 
 /**
  * Parses a condition in the syntax of etcdctl, for example `mod("key1") > "0"`.
@@ -71,7 +71,7 @@ export function parseCompare(line: string): Compare {
   }
   at = skipBlanks(line, at + operator.length);
   if (line[at] !== '"')
-    throw new UsageError(`the value to compare with must be in double quotes; ${example}`);
+    throw new UsageError(`the comparison value must be in double quotes; ${example}`);
   const operand = goString(line, at);
   if (skipBlanks(line, operand.end) < line.length) {
     throw new UsageError(

@@ -73,7 +73,7 @@ class Sections {
       const next = await this.#lines.next();
       if (next.done === true) {
         throw new UsageError(
-          `the input ended in the ${name}: end each of the three sections (compares, success requests, failure requests) with an empty line`,
+          `unexpected end of input in the ${name}: terminate each of the three sections (compares, success requests, failure requests) with an empty line`,
         );
       }
       const line = next.value.trim();

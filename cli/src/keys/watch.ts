@@ -21,14 +21,14 @@ import { isFolderName, selection, selectionOptions } from './selection.ts';
 const watchOptions = {
   ...selectionOptions,
   ...hookOptions,
-  '--also <key>': { help: 'additional key to watch; can be repeated', collect: repeated },
+  '--also <key>': { help: 'additional key to watch; repeatable', collect: repeated },
   '--rev <revision>': 'start at this revision',
   '--prev-kv': 'also print the previous key-value pair',
   '--keys-only': 'print only keys',
   '--filter <events>': { help: 'event type to omit', choices: ['noput', 'nodelete'] },
-  '--progress-notify': 'periodically print the current revision of the watch',
-  '--initial': 'start with the existing keys, as puts',
-  '--exit-on-error': 'exit with code 4 when the command fails',
+  '--progress-notify': "periodically print the watch's current revision",
+  '--initial': 'first emit the existing keys as put events',
+  '--exit-on-error': 'exit with code 4 if the command fails',
 } as const;
 
 type WatchOptions = OptionsOf<typeof watchOptions>;
@@ -36,42 +36,43 @@ type WatchOptions = OptionsOf<typeof watchOptions>;
 export const watch = verb({
   usage: 'watch <key> [range_end] [command...]',
   shownUsage: '[options] <key> [range_end] [-- command...]',
-  summary: 'print changes of keys, or run a command for each change',
+  summary: 'watch keys for changes, or run a command on each change',
   place: 'first',
   description:
-    'Prints changes of a key, or of the range [key, range_end), until Ctrl-C. With a ' +
-    'command, runs it for each event, one at a time.',
+    'Prints changes to a key, or to the range [key, range_end), until Ctrl-C. If a command is ' +
+    'given, runs it for each event, one event at a time.',
   options: watchOptions,
   help: `
-The command gets the value on standard input, and these environment variables:
+The command receives the value on standard input, along with these environment variables:
   LOCKSTEP_EVENT_TYPE       put or delete
   LOCKSTEP_KEY              the key; if it is not valid UTF-8, LOCKSTEP_KEY_BASE64 is set instead
   LOCKSTEP_VALUE            the value of a put, if it is text of at most 64 KiB
   LOCKSTEP_VALUE_BYTES      length of the value in bytes
   LOCKSTEP_PREV_VALUE       with --prev-kv, the previous value, if it is text of at most 64 KiB
   LOCKSTEP_REVISION         revision of the event
-  LOCKSTEP_CREATE_REVISION  revision that created the key (puts only)
+  LOCKSTEP_CREATE_REVISION  revision at which the key was created (puts only)
   LOCKSTEP_VERSION          version of the key: 1 for a new key, 0 for a deleted one
-  LOCKSTEP_LEASE            id of the lease, or 0
-"lockstep" in the command uses the same endpoints, TLS files and user name. A password or token that
-was given as an option is not passed on: set LOCKSTEP_PASSWORD.
-For scripts written for etcdctl, ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY, ETCD_WATCH_VALUE and
-ETCD_WATCH_REVISION are also set, in the format of etcdctl.
+  LOCKSTEP_LEASE            lease ID, or 0
+Any "lockstep" calls inside the command inherit the endpoints, TLS files and username. A password or
+auth token passed as a flag is not inherited, so set LOCKSTEP_PASSWORD instead. For compatibility
+with etcdctl scripts, ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY, ETCD_WATCH_VALUE and
+ETCD_WATCH_REVISION are also set, in etcdctl's format.
 
-If the command fails, the watch prints an error and continues. With --retry, it runs the command
-again with the latest event of that key. With --settle, one run follows the changes of all keys, at
-the latest after ten times the duration, and gets the last event. To apply changes from before the
-start, use --initial; it does not report keys that were deleted before.
+If the command fails, the watch prints an error and continues. With --retry, the command is rerun
+with the latest event for that key. With --settle, changes to all keys are coalesced into a single
+run that receives the last event, delayed by at most ten times the settle duration. To pick up
+changes made before the watch started, use --initial, which does not report keys that were already
+deleted.
 
 Ctrl-C is forwarded to a running command, and the watch stops when the command exits. A second
 Ctrl-C kills the command.`,
   examples: `
 lockstep watch config/ --prefix
-# all changes of a key since revision 2
+# all changes to a key since revision 2
 lockstep watch hello --rev 2
 # run a command for each event
 lockstep watch config/ --prefix -- sh -c 'echo "$LOCKSTEP_EVENT_TYPE $LOCKSTEP_KEY: $(cat)"'
-# at the start and after changes, run a command once, until it succeeds
+# run a command at startup and after each burst of changes, retrying until it succeeds
 lockstep watch config/ --prefix --initial --settle 500ms --retry -- lockstep get config/ --prefix`,
   parse: (options, command) => ({ options, ...watchOperands(command.args, typedLine(command)) }),
   run: (context, { options, ...operands }) => runWatch(context, operands, options),
@@ -98,7 +99,7 @@ async function runWatch(
   if (isFolderName(first) && context.io.stderr.isTTY === true)
     warn(
       context.io,
-      `this watches only the key ${JSON.stringify(key)}; for the keys that begin with it, add --prefix`,
+      `watching only the key ${JSON.stringify(key)}; to treat it as a prefix, add --prefix`,
     );
   const request: WatchRequest = {
     ranges: [first, ...also.map((other) => selection(other, undefined, options))],

@@ -19,7 +19,7 @@ test('leaseId accepts all 64-bit numbers, in decimal or with 0x in hexadecimal',
 
 test('leaseId refuses other text, and suggests 0x if it looks like hexadecimal', () => {
   for (const bad of ['', 'x', '1.5', '9223372036854775808', '0x', '0x10000000000000000']) {
-    assert.throws(() => leaseId(bad, 'the lease'), /the lease is .*64-bit whole number/, bad);
+    assert.throws(() => leaseId(bad, 'the lease'), /the lease is .*64-bit integer/, bad);
   }
-  assert.throws(() => leaseId('694da20d', '--lease'), /for hexadecimal write 0x694da20d/);
+  assert.throws(() => leaseId('694da20d', '--lease'), /for hexadecimal, use 0x694da20d/);
 });

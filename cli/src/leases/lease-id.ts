@@ -10,6 +10,6 @@ export function leaseId(given: string, what: string): string {
     const id = isHex ? BigInt.asIntN(64, BigInt(given)) : BigInt(given);
     if (BigInt.asIntN(64, id) === id) return String(id);
   }
-  const hex = /^[0-9a-f]{1,16}$/i.test(given) ? `; for hexadecimal write 0x${given}` : '';
-  throw new UsageError(`${what} is "${given}"; it must be a 64-bit whole number${hex}`);
+  const hex = /^[0-9a-f]{1,16}$/i.test(given) ? `; for hexadecimal, use 0x${given}` : '';
+  throw new UsageError(`${what} is "${given}"; it must be a 64-bit integer${hex}`);
 }

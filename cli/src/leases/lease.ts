@@ -17,17 +17,17 @@ export const lease = group({
   summary: 'manage leases, which delete their keys when they expire',
   description:
     'Manages leases. A lease that is not renewed within its TTL expires, and its keys are ' +
-    'deleted. Lease ids are printed in decimal, and accepted in decimal, or in hexadecimal ' +
-    'with 0x.',
+    'deleted. Lease IDs are printed in decimal, and accepted in decimal or in hexadecimal with a ' +
+    '0x prefix.',
   verbs: [
     verb({
       usage: 'grant <ttl>',
       summary: 'create a lease with a TTL in seconds',
-      description: 'Creates a lease with a TTL in seconds (at least 2) and prints its id.',
-      options: { '--id <id>': 'id of the lease (chosen by the cluster)' },
+      description: 'Creates a lease with a TTL in seconds (at least 2) and prints its ID.',
+      options: { '--id <id>': 'lease ID (default: assigned by the cluster)' },
       examples: `
 lockstep lease grant 60
-# choose the id, and attach a key to the lease
+# choose the ID and attach a key to the lease
 lockstep lease grant 60 --id 1234
 lockstep put workers/b busy --lease 1234`,
       parse({ ttl, id }) {
@@ -38,7 +38,7 @@ lockstep put workers/b busy --lease 1234`,
           ttl: wholeNumber(ttl, 'the TTL'),
           id: id === undefined ? undefined : leaseId(id, '--id'),
         };
-        if (request.ttl === 0) throw new UsageError('the TTL is 0; it must be 1 second or more');
+        if (request.ttl === 0) throw new UsageError('the TTL is 0; it must be at least 1 second');
         return request;
       },
       async run(context, request) {
@@ -59,8 +59,8 @@ lockstep lease keep-alive 1234 --once`,
     }),
     verb({
       usage: 'timetolive <id>',
-      summary: 'print the remaining time of a lease',
-      description: 'Prints the TTL and the remaining time of a lease, in seconds.',
+      summary: "show a lease's remaining time",
+      description: "Prints a lease's TTL and remaining time, in seconds.",
       options: { '--keys': 'also print the attached keys' },
       examples: 'lockstep lease timetolive 1234 --keys',
       table: true,
@@ -87,8 +87,8 @@ lockstep lease keep-alive 1234 --once`,
     }),
     verb({
       usage: 'list',
-      summary: 'print the ids of all leases',
-      description: 'Prints the ids of all leases.',
+      summary: 'list all leases',
+      description: 'Prints the IDs of all leases.',
       examples: 'lockstep lease list',
       table: true,
       async run(context) {

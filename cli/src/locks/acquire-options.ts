@@ -15,13 +15,14 @@ export const ttlDefault = 10;
 export function acquireOptions(subject: string, inspector: string) {
   return {
     '--ttl <seconds>': {
-      help: `time after which ${subject} is released if its host has failed`,
+      help: `how long until ${subject} is released if this host fails`,
       default: `${ttlDefault}`,
     },
-    '--wait <duration>': 'maximum time to wait, also for a member that answers (no limit)',
-    '--try': `fail immediately if ${subject} is not free`,
-    '--grace <duration>': `time from SIGTERM to SIGKILL when ${subject} is lost (a quarter of the TTL, at most 5s)`,
-    '--identity <text>': `name shown by "inspect ${inspector}" (user@host pid)`,
+    '--wait <duration>':
+      'maximum time to wait, including for the cluster to respond (default: no limit)',
+    '--try': `fail immediately if ${subject} is not available`,
+    '--grace <duration>': `time between SIGTERM and SIGKILL if ${subject} is lost (default: a quarter of the TTL, at most 5s)`,
+    '--identity <text>': `name shown by "inspect ${inspector}" (default: user@host pid)`,
   };
 }
 

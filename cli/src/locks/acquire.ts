@@ -137,7 +137,7 @@ async function acquireWithRetries(
     }
   };
   const late = (): void =>
-    waiting.abort(new NotFree(`${target.title} was not free within ${wait}`));
+    waiting.abort(new NotFree(`${target.title} did not become available within ${wait}`));
   const leftMs = (waitMs ?? 0) - store.passedMs;
   const timer = waitMs === undefined ? undefined : setTimeout(late, Math.max(1, leftMs));
   try {
@@ -163,14 +163,14 @@ async function acquire(
   if (request.tries) {
     const lock = await lockable.tryAcquire({ signal });
     if (lock !== undefined) return lock;
-    throw new NotFree(`${title} is not free: ${await describeHolders()}`);
+    throw new NotFree(`${title} is not available: ${await describeHolders()}`);
   }
   const queued = async (position: number): Promise<void> => {
     const variable = `LOCKSTEP_${target.kind}_KEY`;
     const heldKey = io.env[variable];
     const outer = heldKey?.startsWith(`${request.name}/`) && (await session.client.get(heldKey));
     if (outer && queueOfEntry(outer)?.name === request.name) {
-      const why = `this process already runs under it (see ${variable}) and ${target.deadlock}`;
+      const why = `this process is already running under it (see ${variable}) and ${target.deadlock}`;
       waiting.abort(new InvalidError('invalid_params', `${title} cannot be acquired: ${why}`));
     }
     if (io.stderr.isTTY !== true) return;
@@ -188,7 +188,7 @@ async function acquire(
   } catch (error) {
     if (!(error instanceof NotFree)) throw error;
     const holders = await describeHolders().catch(
-      () => 'the holder is unknown, because no member answers',
+      () => 'the holder is unknown because no member is responding',
     );
     throw new NotFree(`${error.message}: ${holders}`);
   }

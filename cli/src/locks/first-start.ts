@@ -175,7 +175,7 @@ export class FirstStart {
       .abortAfter(this.#client.clock, ms)
       .during((signal) => write(runs, { signal, timeoutMs: ms }))
       .catch((error: unknown) =>
-        this.#warn(`the ${what} may be missing in the history of the job: ${messageOf(error)}`),
+        this.#warn(`the ${what} may be missing from the job's history: ${messageOf(error)}`),
       );
   }
 
@@ -194,7 +194,7 @@ export class FirstStart {
       kv === undefined ? 'another host' : printable(kv.valueBytes).replace(timeInRecord, '');
     const { onceWithin } = this.#limit;
     return new AlreadyStarted(
-      `the command was not run: ${host} started it within the last ${onceWithin}`,
+      `skipped the command: ${host} already started it within the last ${onceWithin}`,
     );
   }
 }

@@ -45,7 +45,7 @@ export class HeldCommand {
       env,
       stdio: 'inherit',
       onRefused: (signal, code) =>
-        warn(`cannot send ${signal} to the command: ${code}; it may run as another user`),
+        warn(`cannot send ${signal} to the command: ${code}; it may be running as another user`),
     });
     this.ended = this.#group.exited.then(async (exit) => {
       const wasStopped = this.#state !== 'running';
@@ -87,7 +87,9 @@ export class HeldCommand {
       group === this.pid &&
       (this.#state === 'SIGTERM' || (this.#state === 'SIGINT' && !ignoresCtrlC));
     if (!(await this.#askToEnd(wasAsked, finishMs)))
-      this.#warn(`killing the processes that have outlasted the command by ${finishMs / 1_000} s`);
+      this.#warn(
+        `killing child processes that are still running ${finishMs / 1_000} s after the command exited`,
+      );
     await Promise.all([this.#group.terminate(0), this.#kill()]);
   }
 

@@ -80,7 +80,7 @@ export async function waitAndHold(
   if (command !== undefined) io.dropUnwritable();
   try {
     if (command !== undefined && process.platform === 'win32') {
-      const why = 'a command could not be stopped when its lock is lost';
+      const why = 'a command cannot be stopped if its lock is lost';
       throw invalid(`Windows has no process groups, so ${why}; use WSL, or a Mutex in Node`);
     }
     return await withClient(context, guarded, { learnEndpoints: true, exactlyOnce: true });
@@ -119,7 +119,7 @@ export async function hold(
 ): Promise<number> {
   const { wrapper, command } = how;
   const forget = context.io.onStop(
-    () => warn(context.io, 'Ctrl-Z is ignored: a stopped process would lose the lock'),
+    () => warn(context.io, 'ignoring Ctrl-Z: a suspended process would lose the lock'),
     ['SIGTSTP'],
   );
   try {
@@ -178,7 +178,7 @@ async function runUnder(
       const graceMs = Math.round(window.leftMs());
       const how =
         graceMs > 0
-          ? `terminating the command, and killing it after ${graceMs} ms`
+          ? `terminating the command (it will be killed after ${graceMs} ms)`
           : 'killing the command';
       warn(io, `${reasonOf(lock.lost)}; ${how}`);
       stopped = running.stop(graceMs);
@@ -219,14 +219,14 @@ async function release(
     if (await lock.release()) return exitCode;
     const ended = leaseEnd();
     if (ended === undefined) {
-      warn(io, 'the lock is lost: its key was already deleted');
+      warn(io, 'the lock was lost: its key had already been deleted');
       return exitCodes.lockLost;
     }
     why = ended;
   } catch (error) {
     why = messageOf(error);
   }
-  warn(io, `the lock could not be released; it will be free when its lease expires: ${why}`);
+  warn(io, `could not release the lock, so it will be freed when its lease expires: ${why}`);
   return exitCode;
 }
 

@@ -12,14 +12,16 @@ import { holderCell, holderName } from './holder-name.ts';
 
 export const inspect = group({
   name: 'inspect',
-  summary: 'print who holds a lock, a permit or leadership, and who waits',
-  description: 'Prints who holds a lock, a permit or leadership, and who waits for it.',
+  summary: 'show holders and waiters of locks, semaphores and elections',
+  description:
+    'Shows who holds a lock, a semaphore permit or leadership, and who is waiting for it.',
   verbs: [
     verb({
       usage: 'lock <name>',
-      summary: 'print the holder and waiters of a lock',
+      summary: "show a lock's holder and waiters",
       description:
-        'Prints the holder of a lock with its fencing token and lease, and the waiters in order.',
+        'Prints the lock holder with its fencing token and lease, followed by the waiters in ' +
+        'queue order.',
       examples: `
 lockstep inspect lock nightly
 lockstep inspect lock nightly --output table`,
@@ -47,10 +49,10 @@ lockstep inspect lock nightly --output table`,
     }),
     verb({
       usage: 'rwlock <name>',
-      summary: 'print the holders and waiters of a readers-writer lock',
+      summary: "show a read-write lock's holders and waiters",
       description:
-        'Prints the readers or the writer that hold a readers-writer lock, and the waiters in ' +
-        'order.',
+        'Prints the readers or the writer holding a read-write lock, followed by the waiters in ' +
+        'queue order.',
       examples: 'lockstep inspect rwlock catalog',
       table: true,
       async run(context, { name }) {
@@ -72,10 +74,10 @@ lockstep inspect lock nightly --output table`,
     }),
     verb({
       usage: 'semaphore <name>',
-      summary: 'print the limit, holders and waiters of a semaphore',
+      summary: "show a semaphore's limit, holders and waiters",
       description:
-        'Prints the current and the declared limit, the total weight in use, the holders with ' +
-        'their weights, and the waiters in order.',
+        'Prints the current and declared limits, the total weight in use, the holders with their ' +
+        'weights, and the waiters in queue order.',
       examples: `
 lockstep inspect semaphore gpu
 lockstep inspect semaphore gpu --output table`,
@@ -104,14 +106,14 @@ function lockLines(name: string, { holder, waiting }: LockQueue, times: LeaseTim
   return [
     `the lock ${quoted(name)} is held by ${holderName(holder)}`,
     `  token ${holder.token}, ${leaseOf(holder, times)}`,
-    ...(waiting.length === 0 ? [] : [`${waiting.length} waiting, next first:`]),
+    ...(waiting.length === 0 ? [] : [`${waiting.length} waiting, in queue order:`]),
     ...waiting.map((one) => `  ${holderName(one)}, token ${one.token}, lease ${one.lease}`),
   ];
 }
 
 function leaseOf({ lease }: LockHolder, leaseTimes: LeaseTimes): string {
-  if (leaseTimes === undefined) return `lease ${lease}, which has just ended`;
-  return `lease ${lease}, which lives for ${leaseTimes.ttl} s of ${leaseTimes.grantedTtl} s if it is not renewed`;
+  if (leaseTimes === undefined) return `lease ${lease} (just expired)`;
+  return `lease ${lease} (expires in ${leaseTimes.ttl} s unless renewed, TTL ${leaseTimes.grantedTtl} s)`;
 }
 
 function lockTable({ holder, waiting }: LockQueue, times: LeaseTimes): Table {
@@ -130,9 +132,9 @@ function lockTable({ holder, waiting }: LockQueue, times: LeaseTimes): Table {
 
 function semaphoreLines(name: string, state: SemaphoreState): string[] {
   const { limit, declared, inUse, holders } = state;
-  const rows = [`the semaphore ${quoted(name)}: ${inUse} of ${limit} in use`];
-  if (limit === 0) rows.push('  a pause: nobody is let in until the limit is raised');
-  if (declared !== limit) rows.push(`  programs declare ${declared}; it was resized since`);
+  const rows = [`semaphore ${quoted(name)}: ${inUse} of ${limit} in use`];
+  if (limit === 0) rows.push('  paused: no permits are granted until the limit is raised');
+  if (declared !== limit) rows.push(`  resized from the declared limit of ${declared}`);
   if (holders.length > 0) rows.push(`${holders.length} holding:`);
   return [...rows, ...holderLines(state, weight)];
 }
@@ -167,7 +169,7 @@ function holderLines<One extends LockHolder>(
     `  ${holderName(one)}, ${name} ${of(one)}, token ${one.token}, lease ${one.lease}`;
   return [
     ...holders.map(line),
-    ...(waiting.length === 0 ? [] : [`${waiting.length} waiting, next first:`]),
+    ...(waiting.length === 0 ? [] : [`${waiting.length} waiting, in queue order:`]),
     ...waiting.map(line),
   ];
 }

@@ -25,12 +25,12 @@ test('lockTimes refuses a grace period that does not fit into the TTL, and sugge
     ['4', '2s', '5', '1500ms'],
   ] as const) {
     assert.throws(() => lockTimes({ ttl, grace }, true), {
-      message: new RegExp(`give --ttl ${enough} or more, or --grace ${most} or less$`),
+      message: new RegExp(`Use --ttl ${enough} or more, or --grace ${most} or less$`),
     });
     lockTimes({ ttl: enough, grace }, true);
     lockTimes({ ttl, grace: most }, true);
     const less = String(Number(enough) - 1);
-    assert.throws(() => lockTimes({ ttl: less, grace }, true), /does not fit/);
+    assert.throws(() => lockTimes({ ttl: less, grace }, true), /is too long for/);
   }
 });
 

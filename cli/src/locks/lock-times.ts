@@ -43,8 +43,9 @@ export function lockTimes(options: LockTimeOptions, runsCommand: boolean): LockT
     while (!fits(enough, graceMs)) enough++;
     const most = ttlMs / 2 - driftMs(ttl);
     throw new UsageError(
-      `--grace ${options.grace} does not fit into --ttl ${options.ttl}: the command must have exited before another client ` +
-        `can acquire the lock, and half of the TTL is reserved for renewals; give --ttl ${enough} or more, or --grace ${most}ms or less`,
+      `--grace ${options.grace} is too long for --ttl ${options.ttl}: half of the TTL is reserved for ` +
+        'renewals, and the command must exit before another client can acquire ' +
+        `the lock. Use --ttl ${enough} or more, or --grace ${most}ms or less`,
     );
   }
   return { ttl, marginMs: driftMs(ttl) + graceMs, graceMs };

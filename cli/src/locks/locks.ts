@@ -18,42 +18,43 @@ const lock = verb({
   summary: 'run a command under a lock, or hold a lock until Ctrl-C',
   place: 'first',
   description:
-    'Acquires a lock and runs a command under it. The queue is the same for all hosts: first ' +
-    'come, first served. Without a command, prints the key of the lock and holds it until ' +
-    'Ctrl-C.',
+    'Acquires a distributed lock and runs a command while holding it. Waiters on all hosts share ' +
+    'one first-come, first-served queue. Without a command, prints the lock key and holds the ' +
+    'lock until Ctrl-C.',
   options: {
     ...acquireOptions('the lock', 'lock'),
     '--ttl <seconds>':
-      'time after which the lock is released if its host has failed (10; with --once-within that duration, but 30 to 300)',
+      'how long until the lock is released if this host fails (default: 10, or the --once-within duration clamped to between 30 and 300)',
     '--once-within <duration>':
-      'do not run the command if a host has started it within this time, and exit with 0',
+      'skip the command and exit with 0 if any host has started it within this period',
   },
   help: `
-The command inherits the standard streams of lockstep, and has in its environment:
+The command inherits lockstep's standard streams and runs with these environment variables:
   LOCKSTEP_LOCK      name of the lock
   LOCKSTEP_LOCK_KEY  key that this holder created for the lock
-  LOCKSTEP_TOKEN     fencing token: larger than the token of every earlier holder
-"lockstep" in the command uses the same endpoints, TLS files and user name.
-Signals are forwarded to the command and its child processes. The lock is released when the command
-exits. Exit codes: the code of the command, 121 not acquired in time, 122 lost, 125 error,
-126 command not executable, 127 command not found; see "lockstep help exit-codes".
+  LOCKSTEP_TOKEN     fencing token, greater than that of any previous holder
+Any "lockstep" calls inside the command inherit the endpoints, TLS files and username. Signals are
+forwarded to the command and its child processes, and the lock is released when the command exits.
 
-With --once-within, the store records each start in the key <name>.once/start for that time, also if
-the command fails. Choose a time longer than the difference between the clocks of the hosts, and
-shorter than half of the interval of the cron job. "lockstep jobs" shows the results. A host that
-skips the command says so only on a terminal. If no member answers at first, lockstep waits for one
-for that time, or for a shorter --wait.
+The exit code is the command's own, or 121 (not acquired in time), 122 (lock lost), 125 (error), 126
+(command not executable) or 127 (command not found). See "lockstep help exit-codes".
 
-The lock is lost when no member answers for most of the TTL, or when its key is deleted. The command
-and its child processes then get SIGTERM, and SIGKILL after --grace. Another client can acquire the
-lock only after that, unless the key was deleted by hand. The grace period is part of the TTL, and
-half of the TTL is reserved for renewals, so a longer --grace requires a longer --ttl.
+With --once-within, each start is recorded in the key <name>.once/start for that period, even if the
+command fails. Choose a period longer than the clock skew between your hosts and shorter than half
+the cron interval. "lockstep jobs" shows the results. A host that skips the command prints a message
+only on a terminal. If the cluster is unreachable at startup, lockstep keeps trying for that period,
+or for --wait if that is shorter.
 
-If lockstep itself is killed, the command and its child processes get SIGKILL, and the lock is free
-as soon as they are gone. If lockstep is suspended (SIGSTOP), the command continues, and another
-client can acquire the lock after the TTL. Systems that the command writes to should therefore
-reject tokens smaller than the largest one that they have seen. In "lockstep txn", use this
-condition:
+The lock is lost if no member responds for most of the TTL, or if its key is deleted. The command
+and its child processes then receive SIGTERM, followed by SIGKILL after --grace. No other client can
+acquire the lock before then, unless the key was deleted manually. The grace period counts toward
+the TTL, and half of the TTL is reserved for renewals, so a longer --grace requires a longer --ttl.
+
+If lockstep itself is killed, the command and its child processes receive SIGKILL, and the lock is
+released as soon as they are gone. If lockstep is suspended (SIGSTOP), the command keeps running,
+and another client can acquire the lock once the TTL expires. Any system the command writes to
+should therefore reject fencing tokens lower than the highest it has seen. In "lockstep txn", use
+this condition:
   create("<LOCKSTEP_LOCK_KEY>") = "<LOCKSTEP_TOKEN>"`,
   examples: `
 # one at a time, across all hosts
@@ -61,9 +62,9 @@ lockstep lock nightly -- sleep 1
 # fail immediately, or after 30 seconds, if the lock is held
 lockstep lock nightly --try -- sleep 1
 lockstep lock nightly --wait 30s -- sleep 1
-# in the crontab of each host, with the same LOCKSTEP_ENDPOINTS: run once, on one of them
+# in every host's crontab, with the same LOCKSTEP_ENDPOINTS: runs on only one of the hosts
 lockstep lock nightly --once-within 10m -- sleep 1
-# the fencing token grows with each holder
+# the fencing token increases with each new holder
 lockstep lock nightly -- sh -c 'echo "$LOCKSTEP_LOCK: token $LOCKSTEP_TOKEN"'
 # hold the lock until Ctrl-C
 lockstep lock nightly`,
@@ -71,7 +72,10 @@ lockstep lock nightly`,
     const words = await checkedOperands(context, operandsOf(command));
     const [name = ''] = words.operands;
     if (words.command === undefined && typedLine(command).includes('--') && !name.startsWith('-'))
-      warn(context.io, `holding a lock named "${name}"; to run that, put a name before "--"`);
+      warn(
+        context.io,
+        `holding a lock named "${name}"; if you meant to run it as a command, put a lock name before "--"`,
+      );
     return { options, words };
   },
   async run(context, { options, words }) {
@@ -84,7 +88,7 @@ lockstep lock nightly`,
     return acquireAndHold(context, request, {
       kind: 'LOCK',
       title: `the lock "${name}"`,
-      deadlock: 'would wait for itself',
+      deadlock: 'would deadlock',
       startLimit: limit,
       lockable: (session) => new Mutex(session, name, { identity }),
       async describeHolders(client) {

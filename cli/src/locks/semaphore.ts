@@ -5,9 +5,9 @@ import { holderName } from './holder-name.ts';
 
 export const semaphore = group({
   name: 'semaphore',
-  summary: 'run a limited number of commands at the same time',
+  summary: 'limit how many commands run concurrently',
   description:
-    'A semaphore grants permits up to a limit, which is stored in the cluster and can be ' +
+    'A semaphore grants permits up to a limit. The limit is stored in the cluster and can be ' +
     'changed while permits are held. "lockstep inspect semaphore NAME" shows the holders.',
   verbs: [
     verb({
@@ -15,28 +15,28 @@ export const semaphore = group({
       shownUsage: '[options] <name> [-- command...]',
       summary: 'run a command with a permit, or hold a permit until Ctrl-C',
       description:
-        'Acquires a permit and runs a command with it. The queue is the same for all hosts: ' +
-        'first come, first served. Without a command, prints the key of the permit and holds it ' +
-        'until Ctrl-C.',
+        'Acquires a permit and runs a command while holding it. Waiters on all hosts share one ' +
+        "first-come, first-served queue. Without a command, prints the permit's key and holds " +
+        'the permit until Ctrl-C.',
       options: {
         '--limit <number>':
-          'total weight of all permits; the first caller stores it, others must give the same',
-        '--weight <number>': 'weight of this permit (1)',
+          'maximum total weight of all permits; the first caller sets it, and later callers must match it',
+        '--weight <number>': 'weight of this permit (default: 1)',
         ...acquireOptions('the permit', 'semaphore'),
       },
       help: `
-The limit is stored in the cluster. Without --limit, the stored limit applies. If --limit is
-neither the declared nor the current limit, it is refused. Permits are granted in the order of the
-queue: a light permit does not overtake a heavy one. A permit with a weight above the limit is
-refused immediately.
+The limit is stored in the cluster and applies when --limit is omitted. A --limit that matches
+neither the declared nor the current limit is rejected. Permits are granted strictly in queue order,
+so a small request never overtakes a large one. A request whose weight exceeds the limit is rejected
+immediately.
 
-The command has in its environment:
+The command runs with these environment variables:
   LOCKSTEP_SEMAPHORE      name of the semaphore
-  LOCKSTEP_SEMAPHORE_KEY  key of this permit
-  LOCKSTEP_TOKEN          larger than the token of every earlier request; not usable for fencing,
-                          because several holders are active at the same time
-"lockstep lock --help" describes streams, signals, exit codes, and what happens when the permit is
-lost or lockstep is killed. In "lockstep txn", this condition is true while the permit is held:
+  LOCKSTEP_SEMAPHORE_KEY  key for this permit
+  LOCKSTEP_TOKEN          greater than the token of any earlier request, but not usable for fencing,
+                          because several holders can be active at once
+See "lockstep lock --help" for standard streams, signals, exit codes, and what happens if the permit
+is lost or lockstep is killed. In "lockstep txn", this condition is true while the permit is held:
   create("<LOCKSTEP_SEMAPHORE_KEY>") = "<LOCKSTEP_TOKEN>"`,
       examples: `
 # three at a time, across all hosts
@@ -60,9 +60,9 @@ lockstep semaphore acquire gpu`,
         const { acquireAndHold } = await import('./acquire.ts');
         return acquireAndHold(context, request, {
           kind: 'SEMAPHORE',
-          title: `a permit of ${weight === 1 ? '' : `weight ${weight} of `}"${name}"`,
+          title: `a permit ${weight === 1 ? '' : `of weight ${weight} `}for "${name}"`,
           deadlock:
-            'would hold one permit while it waits for another; acquire both at once with --weight',
+            'would hold one permit while waiting for another; use --weight to acquire both together',
           lockable: (session) => new Semaphore(session, name, { limit, weight, identity }),
           async describeHolders(client) {
             const state = await inspectSemaphore(client, name);
@@ -78,11 +78,11 @@ lockstep semaphore acquire gpu`,
       usage: 'resize <name> <limit>',
       summary: 'change the limit while permits are held',
       description:
-        'Sets the limit, and creates the semaphore if it does not exist. If the new limit is ' +
-        'higher, waiters are admitted immediately. If it is lower, no permits are revoked. 0 ' +
-        'pauses the semaphore.',
+        'Sets the limit, creating the semaphore if it does not exist. Raising the limit admits ' +
+        'waiters immediately, while lowering it never revokes permits. A limit of 0 pauses the ' +
+        'semaphore.',
       help: `
-Afterwards, "semaphore acquire" accepts both the old and the new limit as --limit.`,
+After a resize, "semaphore acquire" accepts both the old and the new limit as --limit.`,
       examples: `
 # pause and resume
 lockstep semaphore resize gpu 0
@@ -105,7 +105,7 @@ function describeHolders({ limit, inUse, holders }: SemaphoreState, waiting: num
   const names = holders.slice(0, namedMax).map(holderName);
   if (holders.length > namedMax) names.push(`${holders.length - namedMax} more`);
   return [
-    limit === 0 ? 'the limit is 0: the semaphore is paused' : `${inUse} of ${limit} in use`,
+    limit === 0 ? 'the semaphore is paused (limit 0)' : `${inUse} of ${limit} in use`,
     ...(names.length === 0 ? [] : [`held by ${names.join(', ')}`]),
     ...(waiting === 0 ? [] : [`${waiting} waiting`]),
   ].join('; ');

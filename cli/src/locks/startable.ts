@@ -18,7 +18,7 @@ export interface Obstacle {
 export async function obstacleTo(program: string, env: Io['env']): Promise<Obstacle | undefined> {
   // Some systems have a program of this name, which changes nothing.
   if (program === 'cd') {
-    const text = `"cd" is a command of the shell; put the whole line inside sh -c '...'`;
+    const text = `"cd" is a shell builtin; wrap the whole command line in sh -c '...'`;
     return { kind: 'notFound', text };
   }
   const folders = (env.PATH ?? pathDefault).split(delimiter);
@@ -33,7 +33,7 @@ export async function obstacleTo(program: string, env: Io['env']): Promise<Obsta
     }
     const interpreter = await interpreterOf(file);
     if (interpreter === undefined || (await stateOf(interpreter)) !== 'missing') return undefined;
-    const text = `"${program}" needs ${JSON.stringify(interpreter)}, which was not found`;
+    const text = `"${program}" requires the interpreter ${JSON.stringify(interpreter)}, which was not found`;
     obstacle = { kind: 'notFound', text };
   }
   return obstacle;

@@ -25,14 +25,14 @@ export async function stayInQueue<Result>(
       return await wait(onQueued);
     } catch (error) {
       if (error instanceof LeaseLostError) {
-        warn(io, `lost the position in the queue, and entered it again: ${error.message}`);
+        warn(io, `lost the position in the queue and rejoined it: ${error.message}`);
         state = 'queued';
         continue;
       }
       const isDenied = error instanceof DeniedError && rights.mayReturn();
       if (state === 'first attempt' || !(isDenied || isOutage(error))) throw error;
       const next = isDenied ? 'denied' : 'outage';
-      const why = isDenied ? error.message : 'no member answers';
+      const why = isDenied ? error.message : 'no member is responding';
       if (state !== next) warn(io, `${why}; still waiting`);
       state = next;
       await pause(clock, retryMs, signal);

@@ -45,7 +45,7 @@ export class StoreWait {
         if (!isOutage(error) || this.passedMs + retryMs >= patienceMs) throw error;
         // Cron would mail it. If the wait fails, its error says the same.
         if (!this.#hasWaited && io.stderr.isTTY === true)
-          warn(io, 'no member answers; still waiting');
+          warn(io, 'no member is responding; still waiting');
         this.#hasWaited = true;
         await pause(this.#client.clock, retryMs, signal);
         signal.throwIfAborted();

@@ -15,15 +15,16 @@ import { holderName } from './holder-name.ts';
 
 export const unlock = verb({
   usage: 'unlock <name>',
-  summary: 'take a lock from a holder that is stuck',
+  summary: 'force a stuck holder to release a lock',
   description:
-    'Shows the holder of a lock or a permit, asks, and takes the lock from this holder and ' +
-    'from no later one. The holder is told first. The next one starts when the holder has ' +
-    'stopped, or after its TTL. A holder that has not stopped by then may still work: only ' +
-    'fencing tokens protect against it.',
+    'Shows who holds a lock or permit and, after you confirm, revokes it from that holder only, ' +
+    'never from a later one. The holder is asked to stop first, and the next waiter proceeds ' +
+    'once the holder has stopped or its TTL has passed. A holder that has not stopped by then ' +
+    'may still be running, and only fencing tokens protect against that.',
   options: {
-    '--holder <token>': 'free only the holder with this fencing token; needed if there are several',
-    '--yes': 'do not ask',
+    '--holder <token>':
+      'revoke only from the holder with this fencing token; required if there are several holders',
+    '--yes': 'do not ask for confirmation',
   },
   examples: `
 lockstep unlock nightly
@@ -47,7 +48,7 @@ lockstep unlock nightly --holder 42 --yes`,
       if (holder === undefined || (another !== undefined && token === undefined)) {
         const why =
           holder === undefined
-            ? `has no holder with the token ${token}`
+            ? `has no holder with token ${token}`
             : 'has several holders; choose one with --holder';
         warn(io, [`${title} ${why}:`, ...holders.map((one) => `  ${describe(one)}`)].join('\n'));
         return exitCodes.refused;
@@ -56,7 +57,7 @@ lockstep unlock nightly --holder 42 --yes`,
       const onTold = (waitMs: number): void =>
         warn(
           io,
-          `the holder was told to stop, and has ${waitMs / 1_000} s; if this command ends before, it may keep the lock`,
+          `asked the holder to stop within ${waitMs / 1_000} s; if you interrupt this command before then, the holder may keep the lock`,
         );
       const outcome = await freeLock(client, holder, { by: ourIdentity(), onTold });
       return {
@@ -68,9 +69,9 @@ lockstep unlock nightly --holder 42 --yes`,
 });
 
 const outcomes: Readonly<Record<FreeOutcome, string>> = {
-  gone: 'had left already; nothing was changed',
-  stopped: 'has stopped, and holds the lock no more',
-  removed: 'holds the lock no more, but may still work: stop that process',
+  gone: 'had already released the lock; nothing was changed',
+  stopped: 'has stopped and no longer holds the lock',
+  removed: 'no longer holds the lock but may still be running: stop that process',
 };
 
 /** A mutex, a readers-writer lock and a semaphore can have the same name. */
@@ -101,7 +102,7 @@ async function leadersNamed(client: Client, name: string): Promise<string[]> {
   const leader = (await inspectElection(client, name).catch(() => undefined))?.leader;
   if (leader === undefined) return [];
   return [
-    `a job or an election of this name is led by ${holderName(leader)}; "unlock" frees only locks, so restart that process if it is stuck`,
+    `a job or election with this name is led by ${holderName(leader)}, but "unlock" only releases locks; restart that process if it is stuck`,
   ];
 }
 
@@ -112,7 +113,9 @@ function describe(holder: LockHolder): string {
       ? ''
       : ` (${printableText(process)})`;
   const asked =
-    since === undefined || Number.isNaN(since.getTime()) ? '' : `, asked at ${since.toISOString()}`;
+    since === undefined || Number.isNaN(since.getTime())
+      ? ''
+      : `, requested at ${since.toISOString()}`;
   return `${holderName(holder)}${where}, token ${token}${asked}`;
 }
 
@@ -124,16 +127,16 @@ async function isConfirmed(
 ): Promise<boolean> {
   const risk =
     holder.process === undefined
-      ? 'It is another program or version 1.0, which cannot be told first: it may still work when the next holder starts.'
-      : 'It is told to stop. If it has not stopped after its TTL, it may still work when the next holder starts.';
+      ? 'The holder is a different program or runs version 1.0, so it cannot be asked to stop and may still be running when the next holder starts.'
+      : 'The holder will be asked to stop. If it has not stopped within its TTL, it may still be running when the next holder starts.';
   warn(io, `${title} is held by ${describe(holder)}\n  ${risk}`);
   if (yes) return true;
-  if (io.stdin.isTTY === true && (await isAffirmed(io, 'Take the lock from this holder?')))
+  if (io.stdin.isTTY === true && (await isAffirmed(io, 'Revoke the lock from this holder?')))
     return true;
   const how =
     io.stdin.isTTY === true
       ? ''
-      : `: to take the lock from this holder, add --holder ${holder.token} --yes`;
+      : `; to revoke the lock from this holder, add --holder ${holder.token} --yes`;
   warn(io, `nothing was changed${how}`);
   return false;
 }

@@ -15,9 +15,9 @@ export async function checkedStart(
   const { isNew, warnings } = await checkMember(Object.assign({}, config, ...created));
   for (const warning of warnings) warn(io, warning);
   return `The settings are valid. Member "${config.name}" would
-  ${isNew ? firstStart(config) : `continue with the data in ${resolve(config.dataDir)}`}
+  ${isNew ? firstStart(config) : `resume from the data in ${resolve(config.dataDir)}`}
   serve clients at ${place(config.clientTls, config.advertise, [config.listen, ...config.alsoListen])}
-  serve other members at ${place(config.peerTls, config.peerAdvertise, [config.peerListen])}${config.isPeerPortOnlyForPeers ? ' if it has any, and else only on loopback' : ''}
+  serve other members at ${place(config.peerTls, config.peerAdvertise, [config.peerListen])}${config.isPeerPortOnlyForPeers ? ' (loopback only until it has peers)' : ''}
 ${config.rootPassword === undefined ? '' : '  enable authentication\n'}`;
 }
 
@@ -33,17 +33,17 @@ export async function checkedGateway(io: Io, config: GatewayConfig): Promise<str
 }
 
 function firstStart({ dataDir, initialCluster, join, discoverySrv }: MemberConfig): string {
-  const directory = `with new data in ${resolve(dataDir)}`;
+  const directory = `with a new data directory at ${resolve(dataDir)}`;
   if (discoverySrv !== undefined) {
-    return `find its cluster by the DNS records of ${discoverySrv}, and begin ${directory}`;
+    return `discover its cluster through the DNS records for ${discoverySrv} and start ${directory}`;
   }
-  if (join !== undefined) return `join the cluster of ${join.join(', ')} ${directory}`;
+  if (join !== undefined) return `join the cluster at ${join.join(', ')} ${directory}`;
   const names = initialCluster.map(({ name }) => `"${name}"`).join(', ');
   return `start a new cluster${initialCluster.length === 1 ? '' : ` of ${names}`} ${directory}`;
 }
 
 function place(tls: object | undefined, advertised: string, listening: readonly string[]): string {
   const url = `${tls === undefined ? 'http' : 'https'}://${advertised}`;
-  const others = listening.join() === advertised ? '' : `, and listen on ${listening.join(', ')}`;
+  const others = listening.join() === advertised ? '' : `, listening on ${listening.join(', ')}`;
   return url + others;
 }

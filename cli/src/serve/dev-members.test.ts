@@ -23,5 +23,8 @@ test('planMembers assigns two ports to each member, and lists all members in --i
 test('planMembers refuses an invalid number of members or port', () => {
   assert.throws(() => planMembers(0, 2379), /--members is 0; it must be 1, 3 or 5/);
   assert.throws(() => planMembers(6, 2379), /--members is 6/);
-  assert.throws(() => planMembers(3, 65_531), /--base-port is 65531; it must be 1 to 65530/);
+  assert.throws(
+    () => planMembers(3, 65_531),
+    /--base-port is 65531; it must be between 1 and 65530/,
+  );
 });

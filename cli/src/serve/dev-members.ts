@@ -19,7 +19,9 @@ export function planMembers(count: number, basePort: number): PlannedMember[] {
     throw new UsageError(`--members is ${count}; it must be 1, 3 or 5`);
   }
   if (basePort < 1 || basePort + 2 * count - 1 > 65_535) {
-    throw new UsageError(`--base-port is ${basePort}; it must be 1 to ${65_536 - 2 * count}`);
+    throw new UsageError(
+      `--base-port is ${basePort}; it must be between 1 and ${65_536 - 2 * count}`,
+    );
   }
   const all = Array.from({ length: count }, (_, at) => ({
     name: String.fromCharCode('a'.charCodeAt(0) + at),

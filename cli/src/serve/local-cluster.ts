@@ -32,7 +32,7 @@ export async function runLocalCluster(
     });
   });
   try {
-    const kept = directory === undefined ? ' (removed at the end)' : '';
+    const kept = directory === undefined ? ' (removed on exit)' : '';
     await print(io, `Starting ${members.length} members; data in ${dataDir}${kept}\n`);
     const failed = cluster.start(members).then(() => cluster.lost);
     await Promise.race([stopped, failed]);
@@ -50,8 +50,9 @@ async function checkPorts(members: readonly PlannedMember[]): Promise<void> {
   for (const { host, port } of addresses.flatMap((address) => parseAddress(address) ?? [])) {
     if ((await listenFault(host, port))?.code !== 'EADDRINUSE') continue;
     throw new Error(
-      `a port is in use; the members need all ports from ${addresses[0]} to ${addresses.at(-1)}. Stop the ` +
-        'other process (a member started by "npm start"?), or choose other ports with --base-port',
+      `a port is already in use, and the members need every port from ${addresses[0]} to ` +
+        `${addresses.at(-1)}. Stop the other process (perhaps a member started by "npm start"), ` +
+        'or choose different ports with --base-port',
     );
   }
 }
@@ -87,14 +88,14 @@ class LocalCluster {
     const command = ownCommand(io.env);
     await print(
       io,
-      `\nThe cluster is up. Ctrl-C stops all members.
+      `\nThe cluster is up. Press Ctrl-C to stop all members.
 Console: http://${members[0]?.address}/
 
 In another shell:
   export LOCKSTEP_ENDPOINTS=${endpoints}
   ${command} put hello world
   ${command} status --output table
-  kill -9 ${first?.pid}   # ${this.#restart ? `it is restarted after ${restartMsMin / 1000} s` : 'it stays down'}
+  kill -9 ${first?.pid}   # ${this.#restart ? `the member restarts after ${restartMsMin / 1000} s` : 'the member stays down'}
 `,
     );
   }
@@ -203,7 +204,7 @@ function startChild(
       resolve();
     });
     ended.then(
-      ({ how }) => reject(new Error(`a member could not start (${how}): ${lastLine}`)),
+      ({ how }) => reject(new Error(`a member failed to start (${how}): ${lastLine}`)),
       reject,
     );
   });

@@ -44,7 +44,7 @@ export async function readConfig(
   const warnings = isIdle
     ? [
         ...merged.warnings,
-        `${path} has no settings: all that are not given elsewhere have their defaults`,
+        `${path} contains no settings, so defaults apply to everything not set elsewhere`,
       ]
     : merged.warnings;
   if (raw.upstream !== undefined) return gatewayOf(merged, io.env);
@@ -69,13 +69,13 @@ async function gatewayOf(merged: MergedSettings, env: Io['env']): Promise<GivenG
   const { raw, selfSigned } = merged;
   if (selfSigned.some(({ port }) => port === 'client')) {
     const problem =
-      '--auto-tls creates files in a data directory, which a gateway does not have: give --cert-file and --key-file';
+      '--auto-tls needs a data directory for its certificates, and a gateway has none: use --cert-file and --key-file instead';
     throw new ConfigError([problem]);
   }
   const gateway = resolveGatewayConfig(raw, merged);
   const passwords = ['ETCD_ROOT_PASSWORD', 'ETCD_ROOT_PASSWORD_FILE'].filter((name) => env[name]);
   const ignored = passwords.map(
-    (name) => `${name} has no effect: the upstream cluster of a gateway manages the users`,
+    (name) => `${name} has no effect on a gateway: users are managed by the upstream cluster`,
   );
   return { gateway, warnings: [...merged.warnings, ...gateway.warnings, ...ignored] };
 }
@@ -85,8 +85,9 @@ function fileOf(
   { config, configFile }: MemberOptions,
   { LOCKSTEP_CONFIG, ETCD_CONFIG_FILE }: Io['env'],
 ): readonly [name: string, path: string] | [] {
-  if (config === '') throw new UsageError('--config is empty; it must name a file');
-  if (config && configFile) throw new UsageError('--config and --config-file exclude each other');
+  if (config === '') throw new UsageError('--config is empty; it must be a file path');
+  if (config && configFile)
+    throw new UsageError('--config and --config-file cannot be used together');
   if (config) return ['--config', String(config)];
   if (configFile) return ['--config-file', String(configFile)];
   if (LOCKSTEP_CONFIG) return ['LOCKSTEP_CONFIG', LOCKSTEP_CONFIG];
@@ -100,19 +101,19 @@ async function rootPasswordOf({
 }: Io['env']): Promise<string | undefined> {
   if (password) return password;
   if (!file) return undefined;
-  const text = (await readGiven('the password of root in', file)).toString();
+  const text = (await readGiven('the root password file', file)).toString();
   const [line = ''] = text.split(/\r?\n/);
-  if (line === '') throw new Error(`${file} of ETCD_ROOT_PASSWORD_FILE contains no password`);
+  if (line === '') throw new Error(`${file} (ETCD_ROOT_PASSWORD_FILE) contains no password`);
   return line;
 }
 
 /** Refuses an empty file, because the member would have all defaults: perhaps a new cluster, and no TLS. */
 async function readSettings(name: string, path: string): Promise<FileSettings> {
   const { ConfigError, readYaml } = await import('@lockstep/server/internal/config');
-  const bytes = await readGiven('the configuration', path);
+  const bytes = await readGiven('the configuration file', path);
   if (bytes.toString().trim() === '') {
     throw new ConfigError(
-      [`it is empty: write the settings, or omit ${name} to use the defaults`],
+      [`the file is empty: add your settings, or omit ${name} to use the defaults`],
       path,
     );
   }

@@ -128,7 +128,7 @@ function onStop(io: Io, stopping: AbortController): () => void {
 async function withinTime(kind: Plan<Running>['kind'], stop: Promise<void>): Promise<void> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
-    const safe = kind === 'member' ? ', its data is safe' : '';
+    const safe = kind === 'member' ? ' (its data is safe)' : '';
     const message = `the ${kind} did not shut down within ${stopMsMax / 1000} s; exiting now${safe}`;
     timer = setTimeout(() => reject(new Error(message)), stopMsMax);
   });
@@ -139,7 +139,7 @@ type ClientTls = MemberConfig['clientTls'];
 
 function greeting(config: MemberConfig, clientAddress: string, env: Io['env']): string {
   return `
-The member "${config.name}" is running. Ctrl-C stops it.
+Member "${config.name}" is running. Press Ctrl-C to stop it.
 Data:    ${resolve(config.dataDir)}
 ${firstSteps(config.clientTls, clientAddress, env)}`;
 }
@@ -150,7 +150,7 @@ function gatewayGreeting(
   env: Io['env'],
 ): string {
   return `
-The gateway is running. Ctrl-C stops it.
+The gateway is running. Press Ctrl-C to stop it.
 Cluster: ${upstream.join(', ')}
 ${firstSteps(clientTls, clientAddress, env)}`;
 }
@@ -173,5 +173,5 @@ ${tls === undefined ? '' : tlsHint(tls.caFile)}
 
 function tlsHint(caFile: string | undefined): string {
   const own = caFile === undefined ? '' : ', and --cert and --key to your client certificate';
-  return `Set --cacert to the CA certificate of the server${own}.\n`;
+  return `Set --cacert to the server's CA certificate${own}.\n`;
 }

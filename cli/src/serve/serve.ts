@@ -9,20 +9,22 @@ const etcdOption: OptionRow = { help: '', hidden: true };
 export const serveVerbs = [
   verb({
     usage: 'serve',
-    summary: 'run a member or a gateway',
+    summary: 'run a cluster member or an etcd gateway',
     connects: false,
     place: 'first',
     description:
-      'Runs a member until Ctrl-C, or with --upstream a gateway to an existing etcd cluster.',
+      'Runs a cluster member until Ctrl-C. With --upstream, runs a gateway to an existing etcd ' +
+      'cluster instead.',
     options: {
       ...serveFlags,
       ...Object.fromEntries(etcdFlagWords().map((flag) => [flag, etcdOption])),
-      '--config <file>': 'YAML file with settings, named like these flags',
-      '--check': 'check the settings, files and certificates, and exit',
+      '--config <file>': 'YAML configuration file whose keys are named after these flags',
+      '--check': 'validate the settings, files and certificates, then exit',
     },
     help: `
-Each flag has an environment variable, for example LOCKSTEP_DATA_DIR for --data-dir. Flags override
-variables, and variables override the file. etcd's flags and ETCD_* variables also work.`,
+Every flag has a matching environment variable, such as LOCKSTEP_DATA_DIR for --data-dir. Flags
+override environment variables, which override the configuration file. etcd's flags and ETCD_*
+environment variables are also accepted.`,
     examples: `
 # a single member with its data in ./lockstep-data
 lockstep serve
@@ -30,7 +32,7 @@ lockstep serve
 lockstep serve --check
 # a second, separate member on the same host
 lockstep serve --listen 127.0.0.1:4001 --data-dir ./second-data
-# check the settings of a gateway to an existing etcd cluster
+# check the settings for a gateway to an existing etcd cluster
 lockstep serve --check --upstream http://etcd-1:2379,http://etcd-2:2379`,
     table: 'as text',
     async run(context, options, command) {
@@ -46,11 +48,11 @@ lockstep serve --check --upstream http://etcd-1:2379,http://etcd-2:2379`,
     connects: false,
     place: 'first',
     description:
-      'Runs each member of a local cluster in its own process until Ctrl-C. Restarts members ' +
-      'that you kill.',
+      'Runs a local cluster until Ctrl-C, with each member in its own process. Members that you ' +
+      'kill are restarted automatically.',
     options: {
       '--members <count>': { help: 'number of members: 1, 3 or 5', default: '3' },
-      '--data-dir <directory>': 'directory for the data (a temporary directory)',
+      '--data-dir <directory>': 'data directory (default: a temporary directory)',
       '--base-port <port>': {
         help: 'client port of the first member; each member uses two ports',
         default: '2379',
@@ -60,7 +62,7 @@ lockstep serve --check --upstream http://etcd-1:2379,http://etcd-2:2379`,
     examples: `
 # three members, on 127.0.0.1:2379, 2381 and 2383
 lockstep dev
-# five members, from port 4000
+# five members, starting at port 4000
 lockstep dev --members 5 --base-port 4000`,
     table: 'as text',
     async run(context, { members, basePort, dataDir, restart }) {

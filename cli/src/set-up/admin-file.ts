@@ -44,7 +44,7 @@ export async function forgetEndpoint(machine: Machine, peerAddress: string): Pro
 
 export function notFirstHost(missing: string, { settings }: Paths): Error {
   return new Error(
-    `this host has no ${missing} from "lockstep member init": invite on the host where that ran, or put your copy of its ${settings} here`,
+    `this host does not have ${missing}, which "lockstep member init" creates: run invite on the host where you ran init, or restore your copy of its ${settings} here`,
   );
 }
 
@@ -55,11 +55,11 @@ export async function authorityIn(paths: Paths): Promise<Authority> {
   const authority = readAuthority({ cert, key });
   if (authority !== undefined) return authority;
   throw new Error(
-    `${paths.ca} and ${paths.caKey} are not the pair that init has made: restore them, or with your own CA, use "lockstep member add NAME --peer-address HOST:PORT"`,
+    `${paths.ca} and ${paths.caKey} are not the pair created by init: restore them or, if you use your own CA, run "lockstep member add NAME --peer-address HOST:PORT"`,
   );
 }
 
 export function outdatedPassword({ admin }: Paths, cause: Error): Error {
-  const message = `the store refuses the login: put the password that root has in this store or backup into ${admin}, and read that file into your shell again`;
+  const message = `the store rejected the credentials: put the root password for this store (or the restored backup) in ${admin}, then source that file again`;
   return new Error(message, { cause });
 }

@@ -47,8 +47,8 @@ export class Changes {
       if (!(error instanceof Error) || changes.#undo.length === 0) throw error;
       error.message +=
         faults.length === 0
-          ? '\n  the changes to this host were taken back'
-          : `\n  not all changes to this host could be taken back: ${faults.join('; ')}`;
+          ? '\n  the changes to this host were rolled back'
+          : `\n  some changes to this host could not be rolled back: ${faults.join('; ')}`;
       throw error;
     }
   }

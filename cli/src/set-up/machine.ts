@@ -34,14 +34,19 @@ export function thisMachine(env: Io['env']): Machine {
 }
 
 export function requireRoot({ isRoot, paths }: Machine): void {
-  if (!isRoot) throw new Error(`this writes to ${paths.settings}: run it as root, or with sudo`);
+  if (!isRoot)
+    throw new Error(`this command writes to ${paths.settings}: run it as root or with sudo`);
 }
 
 export async function requireUnit(machine: Machine, unit: string): Promise<void> {
   if (!machine.hasSystemd)
-    throw new Error('systemd does not run this host: set it up by hand, as the manual describes');
+    throw new Error(
+      'this host is not running systemd: set it up manually, as described in the documentation',
+    );
   await machine.run('systemctl', 'cat', unit).catch(() => {
-    throw new Error(`this host has no ${unit}: install the Debian package, the RPM or the archive`);
+    throw new Error(
+      `${unit} is not installed on this host: install the Debian package, the RPM or the archive`,
+    );
   });
 }
 
@@ -75,5 +80,5 @@ export async function hasExited(machine: Machine, unit: string): Promise<boolean
 export async function logOf(machine: Machine, unit: string): Promise<string> {
   const words = ['--unit', unit, '--lines', '6', '--output', 'cat', '--no-pager'];
   const lines = (await machine.run('journalctl', ...words).catch(() => '')).trim();
-  return lines === '' ? '' : `\n  the end of its log:\n${lines.replace(/^/gm, '    ')}`;
+  return lines === '' ? '' : `\n  last lines of its log:\n${lines.replace(/^/gm, '    ')}`;
 }

@@ -29,7 +29,7 @@ export function parseMemberAddress(text: string, what: string): MemberAddress {
     ? isHostName(host) && !/\*|^[\d.]+$/.test(host)
     : !/^(0\.0\.0\.0|::)$/.test(host);
   if (!isHost || port < 1 || port > 65_534)
-    throw new UsageError(`${what} is "${text}"; use an IP address or a name of the host`);
+    throw new UsageError(`${what} is "${text}"; it must be the host's IP address or hostname`);
   const bound = isNamed ? '0.0.0.0' : host;
   const both = (name: string): MemberAddress['listen'] => ({
     client: formatAddress({ host: name, port }),
@@ -50,7 +50,7 @@ export async function ownAddress(): Promise<string> {
   const found = all.length === 1 ? all[0] : all.find(({ device }) => device === routed);
   if (found !== undefined) return found.address;
   const known = all.map(({ address }) => address).join(', ') || 'no IPv4 address';
-  throw new UsageError(`give the --address at which other hosts reach this one; it has ${known}`);
+  throw new UsageError(`use --address to specify how other hosts reach this one (it has ${known})`);
 }
 
 /** @param ifTaken the next step if another program uses a port. @throws Error if a member could not listen. */
@@ -59,8 +59,8 @@ export async function checkPorts({ bound, port }: MemberAddress, ifTaken: string
     const fault = await listenFault(bound, one);
     if (fault === undefined) continue;
     const reasons: Readonly<Record<string, string>> = {
-      EADDRINUSE: `another program uses the port ${one}: ${ifTaken}`,
-      EADDRNOTAVAIL: `${bound} is not an address of this host: correct --address`,
+      EADDRINUSE: `port ${one} is in use by another program: ${ifTaken}`,
+      EADDRNOTAVAIL: `${bound} is not one of this host's addresses: check --address`,
     };
     throw new Error(reasons[fault.code ?? ''] ?? fault.message);
   }

@@ -41,7 +41,7 @@ export interface OwnMember {
 const certificateMs = 3_650 * 24 * 3_600_000;
 const startMsMax = 90_000;
 const rejoin =
-  'if other members run, bring this one back with "lockstep member invite ADDRESS | lockstep member join -"';
+  'if other members are running, rejoin this one with "lockstep member invite ADDRESS | lockstep member join -"';
 
 /**
  * Changes nothing.
@@ -60,7 +60,7 @@ export async function planMember(
   if (access !== undefined) {
     if (!hasSettings) {
       throw new Error(
-        `${paths.member} has lost the settings of an earlier init: restore it; ${rejoin}; if all are lost, run "lockstep member init --restore BACKUP"; or to begin anew, delete ${paths.settings} and ${paths.data}`,
+        `${paths.member} no longer contains the settings written by init: restore the file\n  ${rejoin}\n  if all members are lost, run "lockstep member init --restore BACKUP"\n  to start over, delete ${paths.settings} and ${paths.data}`,
       );
     }
     checkSameAddress(paths, access, given);
@@ -68,19 +68,19 @@ export async function planMember(
   }
   if (markIn(settings) === 'member join')
     throw new Error(
-      'this host has joined a store, so nothing was changed; run init on its first host',
+      "this host has already joined a cluster, so nothing was changed; run init on the cluster's first host",
     );
   const refuse = (what: string): never => {
-    throw new Error(`${what}, which init has not made, so nothing was changed; ${withOtherStore}`);
+    throw new Error(`${what} that init did not create, so nothing was changed; ${withOtherStore}`);
   };
-  if (hasData) refuse(`${paths.data} holds a store`);
+  if (hasData) refuse(`${paths.data} contains data`);
   if (!isMarked(settings)) {
-    if (hasSettings) refuse(`${paths.member} has settings`);
+    if (hasSettings) refuse(`${paths.member} contains settings`);
     const { ca, caKey, memberCert, memberKey, rootPassword, dropIn, admin } = paths;
     const foreign = [ca, caKey, memberCert, memberKey, rootPassword, dropIn, admin].find(
       existsSync,
     );
-    if (foreign !== undefined) refuse(`this host has ${foreign}`);
+    if (foreign !== undefined) refuse(`${foreign} is an existing file`);
   }
   return { ...newMember(paths, await freeAddress(given, withOtherStore)), hasData };
 }
@@ -92,7 +92,7 @@ export async function planSuccessor(
   kept: Access,
 ): Promise<OwnMember> {
   const ca = await authorityIn(paths);
-  const address = await freeAddress(given, 'stop that program');
+  const address = await freeAddress(given, 'alternatively, stop that program');
   const endpoints = [address.client];
   const files = [
     ...loginFiles(paths, address, ca, kept.login?.password ?? ''),
@@ -120,7 +120,7 @@ function checkSameAddress(paths: Paths, { endpoints }: Access, given: string | u
     [endpoint, endpoint.replace(/^\[?(.*?)\]?:2379$/, '$1')].includes(given ?? endpoint);
   if (!endpoints.some(isGiven)) {
     throw new UsageError(
-      `the member of this host has the address ${endpoints[0]}, which init does not change; to begin anew, stop ${memberUnit}, and delete ${paths.admin} and ${paths.data}`,
+      `this host's member already has the address ${endpoints[0]}, and init cannot change it; to start over, stop ${memberUnit} and delete ${paths.admin} and ${paths.data}`,
     );
   }
 }
@@ -210,7 +210,7 @@ export async function startMember(
       if (Date.now() >= end || (await hasExited(machine, memberUnit))) {
         const log = await logOf(machine, memberUnit);
         throw new Error(
-          `the member does not answer at ${access.endpoints}: ${error.message}${log}${files.length > 0 ? '' : `\n  ${rejoin}`}`,
+          `the member is not responding at ${access.endpoints}: ${error.message}${log}${files.length > 0 ? '' : `\n  ${rejoin}`}`,
         );
       }
       await sleep(500);

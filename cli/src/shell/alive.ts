@@ -31,7 +31,7 @@ export function whyNotAlive(timeoutMs: number): Promise<string | undefined> {
     const socket = connect({ path });
     const late = setTimeout(() => {
       socket.destroy();
-      resolve(`the process does not respond within ${timeoutMs} ms`);
+      resolve(`the process did not respond within ${timeoutMs} ms`);
     }, timeoutMs);
     const end = (reason: string | undefined): void => {
       clearTimeout(late);
@@ -40,8 +40,8 @@ export function whyNotAlive(timeoutMs: number): Promise<string | undefined> {
     socket.on('data', (part) => {
       received += part.toString();
     });
-    socket.on('error', () => end('no member, gateway or other service of lockstep runs here'));
-    socket.on('end', () => end(received === answer ? undefined : 'the process is stopping'));
+    socket.on('error', () => end('no lockstep member, gateway or other service is running here'));
+    socket.on('end', () => end(received === answer ? undefined : 'the process is shutting down'));
   });
 }
 

@@ -12,7 +12,7 @@ export function warnOfDisabledAuth({ io }: Context): void {
   warned.add(io);
   warn(
     io,
-    'authentication is not enabled: every client has all permissions until "lockstep auth enable"',
+    'authentication is not enabled: every client has full access until you run "lockstep auth enable"',
   );
 }
 
@@ -45,7 +45,10 @@ export async function withClient<Result>(
   });
   const notice = setTimeout(() => {
     if (!client.isConnected && io.stderr.isTTY === true) {
-      warn(io, `no member answers at ${endpoints.join(', ')} yet; trying for ${timeoutMs} ms`);
+      warn(
+        io,
+        `no member has responded at ${endpoints.join(', ')} yet; trying for up to ${timeoutMs} ms`,
+      );
     }
   }, noticeAfterMs);
   try {

@@ -19,7 +19,7 @@ test('describeFailure returns the endpoint, a next step and the cause if no memb
   );
   assert.deepEqual(describeFailure(error, at), {
     message:
-      'no member answers at 127.0.0.1:2379: start one with "lockstep serve", or set --endpoints\n' +
+      'no member is responding at 127.0.0.1:2379: start one with "lockstep serve", or set --endpoints\n' +
       '  (127.0.0.1:2379: connection refused)',
     exitCode: 2,
   });
@@ -68,20 +68,23 @@ test('describeFailure returns exit code 2 for a timeout, 3 for an unknown outcom
 
 test('describeFailure adds the next step for an error code', () => {
   for (const [code, next] of [
-    ['request_too_large', /split the value over several keys/],
+    ['request_too_large', /split the value across several keys/],
     ['lease_exists', /choose another --id/],
-    ['future_revision', /"lockstep status" prints the current revision/],
-    ['no_space', /"lockstep status --cluster" says whether a disk or the quota is full/],
-    ['too_many_operations', /split the transaction/],
+    ['future_revision', /run "lockstep status" to see the current revision/],
+    ['no_space', /"lockstep status --cluster" to see whether a disk or the quota is full/],
+    ['too_many_operations', /split it into smaller transactions/],
   ] as const) {
     const { message, exitCode } = describeFailure(new LockstepError(code, 'refused'), at);
     assert.match(message, next);
     assert.equal(exitCode, 1);
   }
   const { message } = describeFailure(new CompactedError('gone', 41), at);
-  assert.match(message, /history up to revision 41 is compacted: .*from a newer revision/);
+  assert.match(message, /history up to revision 41 has been compacted: .*use a newer revision/);
   const missed = describeFailure(new WatchCompactedError(41, 41), at);
-  assert.match(missed.message, /missed events\n.* 41 is compacted: .*"lockstep get KEY --watch"$/);
+  assert.match(
+    missed.message,
+    /missed events\n.* 41 has been compacted: .*"lockstep get KEY --watch" to print the current values and then follow changes$/,
+  );
 });
 
 test('describeFailure mentions LOCKSTEP_ENDPOINTS if the endpoints are from there', () => {
@@ -89,12 +92,12 @@ test('describeFailure mentions LOCKSTEP_ENDPOINTS if the endpoints are from ther
   const { message } = describeFailure(new UnavailableError('no response'), origin);
   assert.match(
     message,
-    /no member answers at 127\.0\.0\.1:2379 \(from LOCKSTEP_ENDPOINTS\): start/,
+    /no member is responding at 127\.0\.0\.1:2379 \(from LOCKSTEP_ENDPOINTS\): start/,
   );
 });
 
 test('describeFailure advises no new member on a host that init or join has set up', async () => {
   const origin = { ...at, endpointsFrom: '/etc/lockstep/reboot-agent.env' };
   const { message } = describeFailure(await errorAfter({ reason: 'connection refused' }), origin);
-  assert.match(message, /reboot-agent\.env\): its host may be rebooting; otherwise look at/);
+  assert.match(message, /reboot-agent\.env\): its host may be rebooting; if not, check/);
 });

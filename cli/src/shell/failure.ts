@@ -65,7 +65,7 @@ export function describeFailure(error: unknown, origin: RequestOrigin): Failure 
   if (code === 'unavailable') return noMember(error as CodedError, origin);
   if (code === 'deadline_exceeded') {
     return {
-      message: `${message}\n  check with "lockstep status" that the cluster has a leader, or set a longer --timeout`,
+      message: `${message}\n  run "lockstep status" to check that the cluster has a leader, or increase --timeout`,
       exitCode: exitCodes.noAnswer,
     };
   }
@@ -86,7 +86,7 @@ export function describeFailure(error: unknown, origin: RequestOrigin): Failure 
 function certificateHint(code: unknown, { auth, tls }: RequestOrigin): string | undefined {
   if (code !== 'permission_denied' && code !== 'user_not_found') return undefined;
   if (auth !== undefined || tls?.()?.cert === undefined) return undefined;
-  return 'without --user, the user name is the common name of the client certificate';
+  return "without --user, the client certificate's common name is used as the username";
 }
 
 function noMember(
@@ -99,16 +99,16 @@ function noMember(
   // With TLS 1.3, a member refuses a certificate by closing the connection.
   const next =
     faults.includes('reset') && tls?.()?.cert !== undefined
-      ? 'it may not trust the client certificate, and then logs "handshake_refused"'
+      ? 'the member may not trust the client certificate (check its log for "handshake_refused")'
       : endpointsFrom?.startsWith('/')
-        ? 'its host may be rebooting; otherwise look at lockstep.service there'
+        ? 'its host may be rebooting; if not, check lockstep.service on that host'
         : 'start one with "lockstep serve", or set --endpoints';
   // The member gives the reason and the next step.
   if (why !== undefined && faults.includes('refused')) {
     return { message: why.slice(1, -1), exitCode: exitCodes.noAnswer };
   }
   return {
-    message: `no member answers at ${endpoints.join(', ')}${named}: ${next}${why === undefined ? '' : `\n  ${why}`}`,
+    message: `no member is responding at ${endpoints.join(', ')}${named}: ${next}${why === undefined ? '' : `\n  ${why}`}`,
     exitCode: exitCodes.noAnswer,
   };
 }
@@ -117,11 +117,11 @@ function nextStep({ name, code, compactRevision }: CodedError): string | undefin
   if (code === 'compacted') {
     const next =
       name === 'WatchCompactedError'
-        ? 'print the current values and then all changes with "lockstep get KEY --watch"'
-        : 'read without --rev, or from a newer revision; "lockstep history KEY" prints earlier values';
+        ? 'run "lockstep get KEY --watch" to print the current values and then follow changes'
+        : 'omit --rev or use a newer revision; "lockstep history KEY" shows previous values';
     const kept =
       typeof compactRevision === 'number' && compactRevision > 0
-        ? `history up to revision ${compactRevision} is compacted: `
+        ? `history up to revision ${compactRevision} has been compacted: `
         : '';
     return `${kept}${next}`;
   }
@@ -131,52 +131,53 @@ function nextStep({ name, code, compactRevision }: CodedError): string | undefin
 const nextSteps: Readonly<Record<string, string>> = {
   empty_key: "a key must not be empty; to select all keys with get, del or watch, use: '' --prefix",
   answer_too_large: 'narrow the range, or page through it with --limit',
-  request_too_large: 'use a shorter key, or split the value over several keys',
+  request_too_large: 'use a shorter key, or split the value across several keys',
   key_not_found:
-    '--ignore-value and --ignore-lease need an existing key: put it without them first',
-  too_many_operations: 'split the transaction',
+    '--ignore-value and --ignore-lease require an existing key: create it without these flags first',
+  too_many_operations: 'split it into smaller transactions',
   duplicate_key: 'a transaction can write each key only once: remove one of the writes',
-  schema_violation: '"lockstep schema get PREFIX" prints the schema',
-  future_revision: '"lockstep status" prints the current revision',
-  lease_not_found: '"lockstep lease list" prints the existing leases',
-  lease_exists: 'choose another --id, or omit it to let the cluster choose',
-  lease_ttl_too_large: 'the TTL is in seconds, at most 9000000000',
+  schema_violation: 'run "lockstep schema get PREFIX" to see the schema',
+  future_revision: 'run "lockstep status" to see the current revision',
+  lease_not_found: 'run "lockstep lease list" to see the existing leases',
+  lease_exists: 'choose another --id, or omit it to let the cluster assign one',
+  lease_ttl_too_large: 'the TTL is in seconds and cannot exceed 9000000000',
   no_space:
-    '"lockstep status --cluster" says whether a disk or the quota is full, and what to do; for an etcd behind ' +
-    'a gateway, delete keys and compact, then run "etcdctl defrag" and "lockstep alarm disarm"',
+    'run "lockstep status --cluster" to see whether a disk or the quota is full and how to fix ' +
+    'it. For etcd behind a gateway, delete keys and compact, then run "etcdctl defrag" and ' +
+    '"lockstep alarm disarm"',
   corrupt:
-    'the data of this member is corrupt, and it no longer serves requests: set --endpoints to other members',
+    "this member's data is corrupt, so it no longer serves requests: point --endpoints at other members",
   no_leader:
-    'a majority of the members must be running and connected; check with "lockstep endpoint health"',
-  too_many_requests: 'the member has too many requests in progress: retry in a moment',
+    'a majority of members must be running and connected; check with "lockstep endpoint health"',
+  too_many_requests: 'the member has too many requests in flight: retry in a moment',
   cluster_too_old:
     'every member must run a version that supports this request; check with "lockstep endpoint status --cluster"',
   user_name_empty:
     'authentication is enabled: log in with --user NAME (or LOCKSTEP_USER and LOCKSTEP_PASSWORD)',
-  auth_failed: 'the user name or password is wrong, or the user has no password',
-  invalid_auth_token: 'the token has expired: log in again with --user',
-  permission_denied:
-    '"lockstep user get NAME" prints the roles of a user, "lockstep role get ROLE" the permissions of a role',
+  auth_failed: 'the username or password is incorrect, or the user has no password',
+  invalid_auth_token: 'the auth token has expired: log in again with --user',
+  permission_denied: `run "lockstep user get NAME" to see a user's roles, and "lockstep role get ROLE" to see a role's permissions`,
   invalid_auth_management:
-    'while authentication is enabled, the user root must exist and have the role root',
-  root_user_missing: 'create the user: "lockstep user add root"',
-  user_not_found: '"lockstep user list" prints the existing users',
+    'while authentication is enabled, the root user must exist and have the root role',
+  root_user_missing: 'create it with "lockstep user add root"',
+  user_not_found: 'run "lockstep user list" to see the existing users',
   role_not_found:
-    '"lockstep role list" prints the existing roles; "lockstep role add ROLE" creates one',
+    'run "lockstep role list" to see the existing roles, or "lockstep role add ROLE" to create one',
   permission_not_granted:
-    '"lockstep role get ROLE" prints the granted permissions: revoke one with exactly the same keys',
+    'the keys must exactly match a granted permission; run "lockstep role get ROLE" to see them',
   NoLimitError: 'set a limit with --limit, or with "lockstep semaphore resize NAME LIMIT"',
   LimitMismatchError: 'omit --limit to use the stored limit',
   not_enough_started_members:
-    'after this change the running members would be no quorum: first start or remove the members that are down',
+    'this change would leave too few running members for a quorum: first start or remove the members that are down',
   unhealthy_cluster:
     'first restart the members that "lockstep endpoint health --cluster" reports as unhealthy',
-  peer_address_exists: '"lockstep member list" prints the addresses in use',
-  member_not_found: '"lockstep member list" prints the members',
-  not_a_learner: '"lockstep member list" prints which members are learners',
+  peer_address_exists: 'run "lockstep member list" to see the addresses in use',
+  member_not_found: 'run "lockstep member list" to see the members',
+  not_a_learner: 'run "lockstep member list" to see which members are learners',
   learner_not_ready:
-    'start the learner with a quota and a disk that fit the data, and wait until it has caught up; check with "lockstep status --cluster"',
+    'start the learner with enough quota and disk space for the data, and wait for it to catch up; check with "lockstep status --cluster"',
   too_many_learners:
     'promote or remove the existing learner first, or wait until it becomes a voter',
-  bad_leader_transferee: '"lockstep member list" prints the members; only a voter can lead',
+  bad_leader_transferee:
+    'only a voter can become leader; run "lockstep member list" to see the voters',
 };

@@ -27,7 +27,7 @@ export function authOf(
     throw new UsageError('--token and --user cannot be used together');
   }
   const login = loginIn(env, user);
-  if (login?.name === '') throw new UsageError('--user has no name; use --user NAME');
+  if (login?.name === '') throw new UsageError('--user is missing a name; use --user NAME');
   return login;
 }
 
@@ -41,10 +41,10 @@ export async function withPassword(
   if (password !== undefined) return { name, password };
   if (io.stdin.isTTY !== true) {
     throw new UsageError(
-      `the password of ${name} is missing: set LOCKSTEP_PASSWORD, or give --user ${name}:PASSWORD`,
+      `no password given for ${name}: set LOCKSTEP_PASSWORD, or use --user ${name}:PASSWORD`,
     );
   }
-  return { name, password: await askPassword(io, `Password of ${name}: `) };
+  return { name, password: await askPassword(io, `Password for ${name}: `) };
 }
 
 /** @throws UsageError for an empty password, which an unset variable produces. */
@@ -56,7 +56,7 @@ export async function newPassword(
   const password = given ?? (await typedPassword(io, name));
   if (password !== '') return password;
   throw new UsageError(
-    `the password of ${name} is empty, so anybody could log in; nothing was changed`,
+    `the password for ${name} is empty, which would let anyone log in; nothing was changed`,
   );
 }
 
@@ -66,14 +66,14 @@ async function typedPassword(io: Io, name: string): Promise<string> {
     const line = await firstLine(io);
     if (line === undefined) {
       throw new UsageError(
-        `the password of ${name} is missing: give --new-user-password, or write it to standard input`,
+        `no password given for ${name}: use --new-user-password, or pass it on standard input`,
       );
     }
     return line;
   }
-  const first = await askPassword(io, `New password of ${name}: `);
-  const again = await askPassword(io, 'Repeat the password: ');
-  if (first !== again) throw new UsageError('the passwords differ; nothing was changed');
+  const first = await askPassword(io, `New password for ${name}: `);
+  const again = await askPassword(io, 'Confirm password: ');
+  if (first !== again) throw new UsageError('the passwords do not match; nothing was changed');
   return first;
 }
 
@@ -104,7 +104,7 @@ export async function askPassword(io: Io, prompt: string): Promise<string> {
         for (const key of String(chunk)) {
           if (key === '\r' || key === '\n') return settle(() => resolve(typed.join('')));
           if (key === interrupt || key === endOfInput) {
-            return settle(() => reject(new UsageError('no password was given')));
+            return settle(() => reject(new UsageError('no password was entered')));
           }
           if (erasures.includes(key)) typed = typed.slice(0, -1);
           else typed.push(key);

@@ -26,12 +26,10 @@ export function readTlsFiles(
   const files = names.map((name) => fileOf(name, options, { env, before }));
   const [ca, cert, key] = files;
   if (cert !== undefined && key === undefined) {
-    throw new UsageError(
-      `${cert.from} requires --${before}key, the private key of the certificate`,
-    );
+    throw new UsageError(`${cert.from} requires --${before}key, the matching private key`);
   }
   if (key !== undefined && cert === undefined) {
-    throw new UsageError(`${key.from} requires --${before}cert, the certificate of this key`);
+    throw new UsageError(`${key.from} requires --${before}cert, the matching certificate`);
   }
   if (ca === undefined && cert === undefined) return undefined;
   return {
@@ -55,7 +53,7 @@ function read({ value: file, from }: Given): string {
   try {
     const text = readFileSync(file, 'utf8');
     // Node would take it for no file, and trust its default authorities.
-    if (text === '') throw new Error('it is empty');
+    if (text === '') throw new Error('the file is empty');
     return text;
   } catch (error) {
     const reason = messageOf(error);

@@ -49,7 +49,7 @@ async function reportDisconnects({ io }: Context, client: Client): Promise<void>
       warn(io, `connection lost (${reason}); reconnecting`);
     } else if (state === 'connecting' && lost && !said.has(reason) && said.size < reasonsMax) {
       said.add(reason);
-      warn(io, `still no connection (${reason})`);
+      warn(io, `still not connected (${reason})`);
     }
   }
 }

@@ -91,7 +91,7 @@ export function placeOf(command: Command): Place {
 }
 
 export const globalOptionsHelp = `
-Global options, such as --endpoints, --cacert, --user and --output: see "lockstep --help".`;
+For global options such as --endpoints, --cacert, --user and --output, see "lockstep --help".`;
 
 export function verb<
   const Usage extends string,

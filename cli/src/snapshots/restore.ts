@@ -4,30 +4,32 @@ import { counted, type Io, UsageError, verb } from '../shell/index.ts';
 
 export const bumpOption = {
   '--bump-revision <count>':
-    '"clock" to take the revision from the time, so that it never repeats; or an amount to add, where 0 keeps the history (1000000000)',
+    'amount to add to the revision (0 keeps the history), or "clock" to derive the revision from the current time so that it never repeats (default: 1000000000)',
 };
 
 export const restore = verb({
   usage: 'restore <file>',
-  summary: 'create the data directory of a member from a backup',
+  summary: "create a member's data directory from a backup",
   description:
-    'Begins a new cluster from a backup. Stop all members, restore one with its --config, start ' +
-    'it, and add the others with "lockstep member add NAME --peer-address HOST:PORT". The file can also be a snapshot of an etcd.',
+    'Creates a new cluster from a backup or an etcd snapshot. Stop all members, restore one of ' +
+    'them using its --config and start it, then add the others with "lockstep member add NAME ' +
+    '--peer-address HOST:PORT".',
   options: {
     '--config <file>':
-      'YAML settings of the member, which becomes the only one; its old files are kept in "old"',
+      'YAML configuration of the member to restore as the only member; its old files are kept in "old"',
     '--data-dir <directory>':
-      'data directory; without --config it must be empty or missing (./lockstep-data)',
-    '--name <name>': 'name of the member (default)',
-    '--initial-cluster <list>': 'name=host:port of all members, comma-separated (this member only)',
+      'data directory; without --config, it must be empty or not exist (default: ./lockstep-data)',
+    '--name <name>': 'member name (default: "default")',
+    '--initial-cluster <list>':
+      'all members, as comma-separated name=host:port (default: this member only)',
     '--initial-cluster-token <text>':
-      'token of the new cluster, the same for all its members (lockstep)',
+      'token that identifies the new cluster; must be the same on all members (default: lockstep)',
     '--peer-advertise <host:port>':
-      'address at which other members reach this member (from --initial-cluster)',
+      'address that other members use to reach this member (default: from --initial-cluster)',
     '--initial-advertise-peer-urls <url>': "etcd's name for --peer-advertise",
     ...bumpOption,
     '--mark-compacted':
-      'accepted for etcdctl scripts; a --bump-revision above 0 already discards the history',
+      'accepted for etcdctl compatibility; any --bump-revision above 0 already discards the history',
   },
   examples: `
 lockstep snapshot save backup.snap --force
@@ -55,7 +57,7 @@ lockstep snapshot restore backup.snap --data-dir ./restored`,
     return {
       json: { dataDir, name, ...restored },
       text: [
-        `Made ${dataDir} for member "${name}" (${memberId}) of the new cluster ${clusterId}: ${counted(keys, 'key')}, revision ${revision}`,
+        `Created ${dataDir} for member "${name}" (${memberId}) of new cluster ${clusterId}: ${counted(keys, 'key')}, revision ${revision}`,
         ...(keptAt === undefined ? [] : [`The old files are kept in ${keptAt}`]),
         ...nextStep(initialCluster, name),
       ],
@@ -67,21 +69,24 @@ function nextStep(members: MemberConfig['initialCluster'], name: string): string
   const others = members.filter((member) => member.name !== name).map((member) => member.name);
   if (others.length === 0)
     return [
-      'It is the only member. Start it with "lockstep serve", with the same name and directory, and add others with "lockstep member add NAME --peer-address HOST:PORT"',
+      'This is the only member. Start it with "lockstep serve" using the same name and data directory, then add others with "lockstep member add NAME --peer-address HOST:PORT"',
     ];
   return [
-    `Restore ${others.join(' and ')} from the same file with the same list, then start all with "lockstep serve". The cluster begins only when all have started`,
+    `Restore ${others.join(' and ')} from the same file with the same --initial-cluster, then start every member with "lockstep serve". The cluster forms only after all of them have started`,
   ];
 }
 
 /** Returns the settings that `serve` would have, without the other members. @throws ConfigError */
 export async function soleConfigOf(io: Io, options: object): Promise<MemberConfig> {
   if ('initialCluster' in options && options.initialCluster !== undefined) {
-    throw new UsageError('--config restores one member alone, so it excludes --initial-cluster');
+    throw new UsageError(
+      '--config restores a single member, so it cannot be used with --initial-cluster',
+    );
   }
   const { readConfig } = await import('../serve/member-config.ts');
   const given = await readConfig(io, { ...options });
-  if ('gateway' in given) throw new UsageError('--config names a gateway, which has no data');
+  if ('gateway' in given)
+    throw new UsageError('--config describes a gateway, which has no data to restore');
   const { config } = given;
   return { ...config, initialCluster: [{ name: config.name, address: config.peerAdvertise }] };
 }

@@ -38,13 +38,13 @@ export async function deleteOld(
       .slice(0, Math.max(0, files.length - keep + 1));
   for (const file of surplus(others).filter((one) => unique.has(one))) {
     note(
-      `kept ${file}: it is of another cluster, or has writes that the store has lost; delete it by hand`,
+      `kept ${file}: it belongs to another cluster or contains writes that the store has lost; delete it manually if you no longer need it`,
     );
   }
   const deleted = surplus(others.filter((file) => !unique.has(file)));
   for (const file of deleted) {
     await rm(file, { force: true });
-    if (cutOff.includes(file)) note(`${file} was cut off`);
+    if (cutOff.includes(file)) note(`${file} was truncated`);
   }
   return deleted;
 }

@@ -19,7 +19,7 @@ export interface SavedSnapshot {
 }
 
 export function savedLine({ file, revision, bytes, endpoint, hash }: SavedSnapshot): string {
-  return `Saved revision ${revision} of the member at ${endpoint} as ${file}: ${byteCount(bytes)}, hash ${hexHash(hash)}`;
+  return `Saved revision ${revision} from the member at ${endpoint} to ${file}: ${byteCount(bytes)}, hash ${hexHash(hash)}`;
 }
 
 export interface SaveOptions {
@@ -46,7 +46,7 @@ export async function saveSnapshot(
       return await saveOnce(context, file, options);
     } catch (error) {
       if (!(error instanceof BrokenTransfer)) throw error;
-      warn(context.io, `${error.message}${attempt < attemptsMax ? '; starting again' : ''}`);
+      warn(context.io, `${error.message}${attempt < attemptsMax ? '; retrying' : ''}`);
       if (attempt === attemptsMax) throw error.cause;
     }
   }
@@ -63,7 +63,7 @@ export async function confirmSaved(context: Context, { endpoint }: SavedSnapshot
     if (codeOf(error) === 'unknown_method') return;
     warn(
       context.io,
-      `the backup is saved, but missing in the metrics of ${endpoint}: ${messageOf(error)}`,
+      `the backup was saved, but could not be recorded in the metrics on ${endpoint}: ${messageOf(error)}`,
     );
   }
 }
@@ -78,7 +78,7 @@ async function saveOnce(
   const present = statSync(file, { throwIfNoEntry: false });
   // The new file takes the place of the name. /dev/stdout may lead to a regular file.
   if (file === '-' || present?.isFile() === false || dirname(resolve(file)) === '/dev')
-    throw new Error(`${file} is not a regular file: name a file, and copy that afterwards`);
+    throw new Error(`${file} is not a regular file: save to a regular file, then copy it`);
   if (!force && present !== undefined) throw alreadyExists(file);
   const { BackupDecoder } = await import('@lockstep/server/internal/backup');
   const temporary = `${file}.${randomBytes(8).toString('hex')}.part`;
@@ -121,7 +121,7 @@ async function saveOnce(
   } catch (error) {
     // Either the member or this client reports the timeout, whichever is first.
     if (!serializable && noQuorum.has(codeOf(error))) {
-      warn(context.io, 'use --serializable to save the local data of the member without a quorum');
+      warn(context.io, "use --serializable to save the member's local data without a quorum");
     }
     throw writeFailure(file, error);
   } finally {
@@ -180,7 +180,7 @@ function writeFailure(file: string, error: unknown): unknown {
 }
 
 function alreadyExists(file: string): Error {
-  return new Error(`${file} already exists: choose another name, or replace it with --force`);
+  return new Error(`${file} already exists: choose another name, or use --force to overwrite it`);
 }
 
 function codeOf(error: unknown): unknown {

@@ -71,7 +71,7 @@ export async function saveOnSchedule(
         ...retryWaits,
         signal,
         onFailedAttempt: ({ error }) => {
-          if (!signal.aborted) warn(io, `backup failed, and will be repeated: ${error.message}`);
+          if (!signal.aborted) warn(io, `backup failed and will be retried: ${error.message}`);
         },
       });
     }
@@ -102,7 +102,9 @@ async function saveAndPrune(
     if (whole !== undefined)
       deleted.push(...(await deleteOld(directory, keep - 1, whole, unique, note)));
     if (deleted.length === 0) throw error;
-    note(`deleted ${counted(deleted.length, 'old backup')} first, because the disk is full`);
+    note(
+      `deleted ${counted(deleted.length, 'old backup')} to make space, because the disk is full`,
+    );
     return saveVerified(context, directory, options);
   });
   await confirmSaved(context, saved);
@@ -141,7 +143,7 @@ async function checkRoom(directory: string): Promise<void> {
   // Some network file systems report no size.
   if (blocks === 0 || bavail * bsize >= needed) return;
   throw new NoRoomError(
-    `${directory} has room for ${byteCount(bavail * bsize)}, which is not enough for a backup`,
+    `${directory} has only ${byteCount(bavail * bsize)} free, which is not enough for a backup`,
   );
 }
 
@@ -179,7 +181,7 @@ async function verify({ file, hash }: SavedSnapshot): Promise<void> {
   const found = await hashOf(file);
   if (found === hash) return;
   const hashes = `${hexHash(found)} instead of ${hexHash(hash)}`;
-  throw new Error(`${file} has the hash ${hashes}; check the disk`);
+  throw new Error(`${file} has hash ${hashes}; check the disk`);
 }
 
 function timeOf(file: string): number {

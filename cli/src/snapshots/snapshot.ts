@@ -3,7 +3,7 @@ import { byteCount, hexHash } from './byte-count.ts';
 import { restore } from './restore.ts';
 
 const serializableOption = {
-  '--serializable': 'save the local data of the member, without a quorum',
+  '--serializable': "save the member's local data without requiring a quorum",
 };
 
 export const snapshot = group({
@@ -13,12 +13,12 @@ export const snapshot = group({
   verbs: [
     verb({
       usage: 'save <file>',
-      summary: 'save the state of a member to a file',
+      summary: 'save a backup to a file',
       description:
-        'Saves the whole state of a member without blocking writes. The file is only created ' +
-        'when it is complete.',
+        "Saves a member's entire state without blocking writes. The file appears only once it is " +
+        'complete.',
       options: {
-        '--force': 'replace an existing file',
+        '--force': 'overwrite an existing file',
         ...serializableOption,
       },
       examples: 'lockstep snapshot save backup.snap --force',
@@ -40,10 +40,11 @@ export const snapshot = group({
     }),
     verb({
       usage: 'schedule <directory>',
-      summary: 'save and verify backups at intervals',
+      summary: 'save and verify backups on a schedule',
       description:
-        'Saves a backup at intervals until it is stopped, reads each file again to verify it, ' +
-        'and then deletes the oldest ones; on a full disk, these go first. A failed backup is repeated.',
+        'Saves backups at a regular interval until stopped. Each file is read back to verify it ' +
+        'before the oldest backups are deleted, unless the disk is full, in which case they are ' +
+        'deleted first. Failed backups are retried.',
       options: {
         '--every <duration>': { help: 'interval between backups, such as 6h', default: '1d' },
         '--keep <count>': { help: 'number of backups to keep', default: '7' },
@@ -62,8 +63,8 @@ export const snapshot = group({
       usage: 'status <file>',
       summary: 'verify a backup and print a summary',
       description:
-        'Verifies the checksums of a backup, and prints its hash, revision, keys and size. The ' +
-        'file can also be a snapshot of an etcd.',
+        'Verifies the checksums of a backup or an etcd snapshot, and prints its hash, revision, ' +
+        'key count and size.',
       examples: `
 lockstep snapshot save backup.snap --force
 lockstep snapshot status backup.snap --output table`,

@@ -3,7 +3,7 @@ import type { BadUse } from './bad-use-of-reboot.ts';
 /** Command lines with missing, extra or malformed arguments, by command, for `member`, `snapshot` and `migrate`. */
 export const membersBadUse: Readonly<Record<string, readonly BadUse[]>> = {
   member: [
-    ['', /^Usage: lockstep member [\s\S]*list +print the members/],
+    ['', /^Usage: lockstep member [\s\S]*list +list the cluster's members/],
     [
       'zap x',
       /unknown command 'zap'\n {2}valid commands are init, invite, join, list, add, update, promote, replace, remove, recover/,
@@ -12,15 +12,15 @@ export const membersBadUse: Readonly<Record<string, readonly BadUse[]>> = {
   'member init': [['a', 'init takes no arguments']],
   'member invite': [
     ['', "missing required argument 'address'"],
-    ['root@b', 'the address is "root@b"; use an IP address or a name of the host'],
+    ['root@b', `the address is "root@b"; it must be the host's IP address or hostname`],
   ],
   'member join': [
     ['', "missing required argument 'invitation'"],
     [
       'secret',
-      /^lockstep: this is neither an invitation, which begins with lockstep-invitation-, nor/,
+      /^lockstep: this is neither an invitation \(which starts with lockstep-invitation-\) nor/,
     ],
-    ['lockstep-invitation-H4sIAAAA', /^lockstep: the invitation is cut or damaged;/],
+    ['lockstep-invitation-H4sIAAAA', /^lockstep: the invitation is truncated or corrupt;/],
   ],
   'member list': [
     ['extra', 'list takes no arguments'],
@@ -29,7 +29,7 @@ export const membersBadUse: Readonly<Record<string, readonly BadUse[]>> = {
   'member add': [
     ['--peer-address a:1', "missing required argument 'name'"],
     ['d', "required option '--peer-address <host:port>' not specified"],
-    ["'d d' --peer-address 127.0.0.1:1", /the name is "d d"; it must have 1 to 64 letters/],
+    ["'d d' --peer-address 127.0.0.1:1", /invalid member name "d d": it must be 1 to 64 letters/],
     [
       'm1 --peer-address 127.0.0.1:1',
       /member m1 already exists \(1\): choose another name, .*member replace m1/,
@@ -53,7 +53,7 @@ export const membersBadUse: Readonly<Record<string, readonly BadUse[]>> = {
   'member replace': [
     ['', "missing required argument 'member'"],
     ['m9', 'unknown member "m9"; the members are m1 (1)'],
-    ["m1 --name 'a b'", /the name is "a b"; it must have 1 to 64 letters/],
+    ["m1 --name 'a b'", /invalid member name "a b": it must be 1 to 64 letters/],
     ['m1 -w table', /"member replace" does not support --output table/],
   ],
   'member remove': [
@@ -101,9 +101,15 @@ export const membersBadUse: Readonly<Record<string, readonly BadUse[]>> = {
   ],
   migrate: [
     ['--from a:1', "required option '--prefix <prefix>' not specified"],
-    ['--prefix a', 'give either --from or --to, the endpoints of the etcd cluster'],
-    ['--prefix a --from a:1 --to b:1', /^lockstep: give either --from or --to/],
-    ['--prefix a --from ,', '--from has no endpoint; use host:port, for example 127.0.0.1:2379'],
+    ['--prefix a', 'specify the etcd endpoints with either --from or --to'],
+    [
+      '--prefix a --from a:1 --to b:1',
+      /^lockstep: specify the etcd endpoints with either --from or --to/,
+    ],
+    [
+      '--prefix a --from ,',
+      '--from contains no endpoints; use host:port, for example 127.0.0.1:2379',
+    ],
     [
       "--prefix a --to 'a b'",
       /the endpoint "a b" is not a valid address: write host:port, for example/,
@@ -115,7 +121,7 @@ export const membersBadUse: Readonly<Record<string, readonly BadUse[]>> = {
     ],
     [
       '--prefix a --from a:1 --etcd-cert x',
-      '--etcd-cert requires --etcd-key, the private key of the certificate',
+      '--etcd-cert requires --etcd-key, the matching private key',
     ],
     ['--prefix a --from a:1 --etcd-user x', '--etcd-user is "x"; it must be NAME:PASSWORD'],
     [

@@ -12,7 +12,7 @@ export const rightsBadUse: Readonly<Record<string, readonly BadUse[]>> = {
   'auth disable': [['extra', 'disable takes no arguments']],
   'auth status': [
     ['extra', 'status takes no arguments'],
-    ['--user :x', '--user has no name; use --user NAME'],
+    ['--user :x', '--user is missing a name; use --user NAME'],
     ['--user a:b --token t', '--token and --user cannot be used together'],
   ],
   user: [
@@ -21,23 +21,20 @@ export const rightsBadUse: Readonly<Record<string, readonly BadUse[]>> = {
   ],
   'user add': [
     ['', "missing required argument 'name'"],
-    [
-      'ada',
-      /the password of ada is missing: give --new-user-password, or write it to standard input/,
-    ],
+    ['ada', /no password given for ada: use --new-user-password, or pass it on standard input/],
     [
       'ada --new-user-password a --no-password',
       /--no-password and a password cannot be used together/,
     ],
-    ['ada --user bob', /the password of ada is missing/],
+    ['ada --user bob', /no password given for ada/],
     [
       'ada:a --user bob',
-      'the password of bob is missing: set LOCKSTEP_PASSWORD, or give --user bob:PASSWORD',
+      'no password given for bob: set LOCKSTEP_PASSWORD, or use --user bob:PASSWORD',
     ],
   ],
   'user passwd': [
     ['', "missing required argument 'name'"],
-    ['ada', /the password of ada is missing/],
+    ['ada', /no password given for ada/],
   ],
   'user grant-role': [['ada', "missing required argument 'role'"]],
   'user revoke-role': [['ada', "missing required argument 'role'"]],

@@ -41,12 +41,12 @@ export async function init(
     json: { address: endpoints[0], voters, survives, files: written },
     text: [
       ...written.map((path) => `wrote ${path}`),
-      `The member serves at ${endpoints}, with TLS and users, as ${memberUnit}.`,
+      `The member is running as ${memberUnit} and serving at ${endpoints}, with TLS and authentication enabled.`,
       sentence,
       '',
       'To add a host:  lockstep member invite HOST | ssh root@HOST lockstep member join -',
       `To log in here: . ${paths.admin}`,
-      `Keep a secret copy of ca.pem, ca-key.pem and admin.env from ${paths.settings}: without them, you can neither invite a host nor replace them all.`,
+      `Keep a secure copy of ca.pem, ca-key.pem and admin.env from ${paths.settings}. You need them to invite hosts, and to rebuild the cluster if all hosts are lost.`,
     ],
     warnings,
   };
@@ -62,12 +62,12 @@ async function plan(
     return planMember(
       machine,
       address,
-      'to grow a store that was set up by hand, use "lockstep member add NAME --peer-address HOST:PORT"',
+      'to add a member to a manually configured cluster, use "lockstep member add NAME --peer-address HOST:PORT"',
     );
   }
   if ((await namesIn(paths.data)).length > 0) {
     throw new Error(
-      `${paths.data} holds a store, so nothing was changed; to replace it, see "lockstep snapshot restore --help"`,
+      `${paths.data} already contains data, so nothing was changed; to replace it, see "lockstep snapshot restore --help"`,
     );
   }
   const kept = await adminAccess(paths);
@@ -78,7 +78,7 @@ async function plan(
   const running = kept.endpoints.filter((_, at) => statuses[at] !== undefined);
   if (running.length === 0) return planSuccessor(paths, address, kept);
   throw new Error(
-    `the store of ${paths.admin} still answers at ${running}, so nothing was changed; to add this host, run "lockstep member invite ADDRESS | lockstep member join -"`,
+    `the cluster in ${paths.admin} is still responding at ${running}, so nothing was changed; to add this host, run "lockstep member invite ADDRESS | lockstep member join -"`,
   );
 }
 
@@ -93,6 +93,6 @@ async function restore({ io }: Context, file: string, { member }: Paths): Promis
 async function securedMembers(client: Client): Promise<readonly MemberInfo[]> {
   if ((await new Auth(client).status()).enabled) return new Members(client).list();
   throw new Error(
-    'the member runs, but asks for no password: add the user root if it is missing, and run "lockstep auth enable"',
+    'the member is running, but authentication is disabled: add the root user if it is missing, then run "lockstep auth enable"',
   );
 }

@@ -52,11 +52,11 @@ export async function givenInvitation(io: Io, operand: string): Promise<Invitati
   const word = /lockstep-invitation-[\w-]+/.exec(text)?.[0] ?? '';
   const invitation = decodeInvitation(text) ?? decodeInvitation(word);
   if (invitation !== undefined) return invitation;
-  throw new UsageError(`${faultOf(text)}; "lockstep member invite ADDRESS" prints one`);
+  throw new UsageError(`${faultOf(text)}; create one with "lockstep member invite ADDRESS"`);
 }
 
 function faultOf(text: string): string {
-  if (text.trim() === '') return 'no invitation has arrived';
-  if (text.includes(prefix)) return 'the invitation is cut or damaged';
-  return `this is neither an invitation, which begins with ${prefix}, nor a file with one`;
+  if (text.trim() === '') return 'no invitation was provided';
+  if (text.includes(prefix)) return 'the invitation is truncated or corrupt';
+  return `this is neither an invitation (which starts with ${prefix}) nor a file containing one`;
 }

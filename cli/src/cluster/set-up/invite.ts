@@ -84,7 +84,7 @@ function listed({ endpoints }: Context, client: Client): Promise<readonly Member
   return new Members(client).list().catch((error: unknown) => {
     if (!(error instanceof LockstepError) || !(isSilence(error) || error.retryable)) throw error;
     throw new Error(
-      `no majority of the members answers at ${endpoints}: start them, or name a running one with --endpoints; if most are lost, see "lockstep member recover --help"\n  ${error.message}`,
+      `cannot reach a quorum at ${endpoints}: start the members, or point --endpoints at a running one. If a majority is permanently lost, see "lockstep member recover --help"\n  ${error.message}`,
     );
   });
 }
@@ -108,7 +108,9 @@ async function placeFor(inviting: Inviting, members: readonly MemberInfo[]): Pro
   const started = here.filter(({ name }) => name !== '');
   for (const member of started) {
     if (!(await answers(inviting, member))) continue;
-    const notes = [`the member ${member.name} answers at ${address.client}, so it keeps its place`];
+    const notes = [
+      `member ${member.name} is responding at ${address.client}, so it will not be replaced`,
+    ];
     return { state: 'taken', member, notes };
   }
   const waiting = here.find(({ name }) => name === '');
@@ -117,11 +119,13 @@ async function placeFor(inviting: Inviting, members: readonly MemberInfo[]): Pro
   const lost = started.find(({ isLearner }) => isLearner) ?? started[0];
   if (lost === undefined) return newPlace(inviting, members);
   const { member } = await new Members(client).replace(lost.memberId, address.peer);
-  return open(member, [`the member ${lost.name} does not answer, so the invited host replaces it`]);
+  return open(member, [
+    `member ${lost.name} is not responding, so the invited host will replace it`,
+  ]);
 }
 
 function open(member: MemberInfo, notes: readonly string[]): Place {
-  const secret = `the invitation is a secret; to withdraw it: lockstep member remove ${member.memberId}`;
+  const secret = `keep this invitation secret; to revoke it, run: lockstep member remove ${member.memberId}`;
   return { state: 'open', member, notes: [...notes, secret] };
 }
 
@@ -152,7 +156,7 @@ async function newPlace(
   const down = blocking.find(({ name }) => name !== '');
   if (down !== undefined) {
     throw new Error(
-      `the member ${down.name} does not answer, so the cluster adds no other: start it, or invite ${down.clientAddress} to replace it; if that address is gone, first run "lockstep member remove ${down.name}"`,
+      `cannot add a member while member ${down.name} is not responding: start it, or invite ${down.clientAddress} to replace it. If that address no longer exists, first run "lockstep member remove ${down.name}"`,
     );
   }
   const changes = new Members(client);
@@ -160,6 +164,6 @@ async function newPlace(
   const { member } = await changes.add({ peerAddress: address.peer });
   return open(
     member,
-    blocking.map(({ peerAddress }) => `withdrew the unused place at ${peerAddress}`),
+    blocking.map(({ peerAddress }) => `revoked the unused invitation for ${peerAddress}`),
   );
 }

@@ -32,13 +32,13 @@ interface Joining {
 /** A service that has failed before the invitation is restarted within this time. */
 const patienceMs = 10_000;
 const voteMsMax = 10 * 60_000;
-const inviteAgain = 'repeat "lockstep member invite ADDRESS" for a new one';
+const inviteAgain = 'get a new invitation with "lockstep member invite ADDRESS"';
 
 export async function join(given: Context, operand: string, machine: Machine): Promise<Answer> {
   const invitation = await givenInvitation(given.io, operand);
   requireRoot(machine);
   await requireUnit(machine, memberUnit);
-  const address = parseMemberAddress(invitation.address, 'the address of the invitation');
+  const address = parseMemberAddress(invitation.address, 'the address in the invitation');
   const joining = { context: contextOf(given, invitation), machine, invitation, address };
   await checkAddress(address);
   const host = await checkHost(machine.paths, invitation);
@@ -55,7 +55,7 @@ export async function join(given: Context, operand: string, machine: Machine): P
     json: { name, memberId, address: address.client, voters, survives, files: written },
     text: [
       ...written.map((path) => `wrote ${path}`),
-      `The member ${name} votes, and serves at ${address.client}${running ? '; nothing was changed' : ''}.`,
+      `Member ${name} is a voter and is serving at ${address.client}${running ? '; nothing was changed' : ''}.`,
       sentence,
     ],
     warnings,
@@ -66,7 +66,7 @@ export async function join(given: Context, operand: string, machine: Machine): P
 async function checkAddress({ host, bound }: MemberAddress): Promise<void> {
   if ((await listenFault(bound, 0))?.code !== 'EADDRNOTAVAIL') return;
   throw new Error(
-    `the invitation is for ${host}, which is not an address of this host: use it there, or invite this host's address`,
+    `the invitation is for ${host}, which is not one of this host's addresses: use it on that host, or create an invitation for this one`,
   );
 }
 
@@ -75,12 +75,12 @@ function membersOf({ context, invitation }: Joining): Promise<readonly MemberInf
     if (!(error instanceof LockstepError)) throw error;
     if (error.code === 'auth_failed') {
       throw new Error(
-        `the store refuses the login of the invitation: delete the user ${invitation.login.name} if it exists, and ${inviteAgain}`,
+        `the cluster rejected the invitation's credentials: delete user ${invitation.login.name} if it exists, then ${inviteAgain}`,
       );
     }
     if (!isSilence(error) && !error.retryable) throw error;
     throw new Error(
-      `cannot reach the store at ${context.endpoints}: check that it runs, and that firewalls let this host reach that port\n  ${error.message}`,
+      `cannot reach the cluster at ${context.endpoints}: check that it is running and that no firewall blocks that port from this host\n  ${error.message}`,
     );
   });
 }
@@ -106,13 +106,11 @@ async function prepare(
   const { certificate, ca } = invitation;
   const place = members.find(({ memberId }) => memberId === invitation.memberId);
   if (place === undefined)
-    throw new Error(
-      `the invitation has ended, because its place was withdrawn or replaced: ${inviteAgain}`,
-    );
+    throw new Error(`the invitation was revoked or replaced: ${inviteAgain}`);
   if (place.name !== '' || certificate === undefined) {
     if (hasData) return [];
     throw new Error(
-      `the place of this invitation has been taken: if that member is lost, ${inviteAgain}`,
+      `this invitation has already been used; if that member is lost, ${inviteAgain}`,
     );
   }
   const tls = { ...certificate, ca };
@@ -125,10 +123,7 @@ async function prepare(
   );
   // An enabled member may hold its ports: its join was interrupted, or it has lost its data and starts again and again.
   if (!(await isEnabled(machine, memberUnit))) {
-    await checkPorts(
-      address,
-      'stop that program, or invite this host with another port, as HOST:PORT',
-    );
+    await checkPorts(address, 'stop that program, or invite this host on another port (HOST:PORT)');
     await checkIsReached(address, tls);
   }
   return Changes.make(machine, async (changes) => {
@@ -155,14 +150,14 @@ async function untilVoting(joining: Joining, memberId: string): Promise<readonly
     if (waitedMs < patienceMs) continue;
     const state =
       status === undefined
-        ? 'it does not answer'
+        ? 'it is not responding'
         : status.errors.join('; ') || 'it has not caught up';
     if (waitedMs >= voteMsMax || (await hasExited(machine, memberUnit))) {
       throw new Error(
-        `the member does not vote (${state}), but its service keeps trying: correct the cause, and repeat invite and join${await logOf(machine, memberUnit)}`,
+        `the member has not become a voter (${state}), but its service will keep trying: fix the cause, then run invite and join again${await logOf(machine, memberUnit)}`,
       );
     }
-    if (!isAnnounced) warn(context.io, `waiting until the member votes (${state})`);
+    if (!isAnnounced) warn(context.io, `waiting for the member to become a voter (${state})`);
     isAnnounced = true;
   }
 }

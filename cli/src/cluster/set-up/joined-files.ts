@@ -34,7 +34,7 @@ export async function checkHost(
     ];
     if (found.length === 0) return { hasData };
     throw new Error(
-      `this host has another store, so nothing was changed; to give up that store, stop ${memberUnit}, and move these away: ${found.join(' ')}`,
+      `this host has files from another cluster, so nothing was changed; to abandon that cluster, stop ${memberUnit} and move these aside: ${found.join(' ')}`,
     );
   }
   return { hasData };
@@ -51,7 +51,7 @@ export async function checkFormerMember(
   const former = members.find(({ peerAddress: peer }) => isAtAddress(settings, { peer }));
   if (former === undefined) return;
   throw new Error(
-    `this host has the member ${former.name} at another address, ${former.peerAddress}; to move it, stop ${memberUnit}, run "lockstep member remove ${former.memberId}" as the administrator, and invite this host again`,
+    `this host is already member ${former.name} at a different address, ${former.peerAddress}; to move it, stop ${memberUnit}, run "lockstep member remove ${former.memberId}" as an administrator, and invite this host again`,
   );
 }
 
@@ -69,7 +69,7 @@ export async function planFiles(
   const earlier = await readIfAny(paths.member);
   if (hasOwnSettings(earlier) && !isMarked(earlier)) {
     throw new Error(
-      `${paths.member} has settings that join has not written, so nothing was changed; to replace them, move that file away`,
+      `${paths.member} contains settings that were not written by join, so nothing was changed; to replace them, move that file aside`,
     );
   }
   const others = members.filter(

@@ -24,7 +24,7 @@ export async function checkReaches(peerAddress: string, tls: PeerTls): Promise<v
     await once(socket, 'secureConnect', { signal });
   } catch (error) {
     throw new Error(
-      `this host cannot reach the member at ${peerAddress} (${signal.aborted ? 'no answer' : messageOf(error)}): open that port between the members, and repeat the command`,
+      `this host cannot reach the member at ${peerAddress} (${signal.aborted ? 'no response' : messageOf(error)}): open that port between the members, then try again`,
     );
   } finally {
     limit.unlink();
@@ -45,7 +45,7 @@ export async function checkIsReached({ peer, listen }: MemberAddress, tls: PeerT
   } catch (error) {
     if (!signal.aborted) throw error;
     throw new Error(
-      `no member reaches this host at ${peer}: check that this is its address, open that port between the members, and repeat the command`,
+      `no member can reach this host at ${peer}: check that the address is correct and that the port is open between the members, then try again`,
     );
   } finally {
     limit.unlink();

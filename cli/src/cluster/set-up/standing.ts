@@ -52,15 +52,15 @@ export async function standingOf(
   const lacking = voters.length < 3 ? `: add ${counted(3 - voters.length, 'more host')}` : '';
   const fate =
     survives === 0
-      ? `does not survive the loss of a host${lacking}`
-      : `survives the loss of ${counted(survives, 'host')}`;
+      ? `cannot tolerate the loss of a host${lacking}`
+      : `can tolerate the loss of ${counted(survives, 'host')}`;
   return {
     voters: voters.length,
     survives,
-    sentence: `${has}, and ${fate}.`,
+    sentence: `${has} and ${fate}.`,
     warnings: silent.map(
       ({ name, clientAddress }) =>
-        `the member ${name} does not answer at ${clientAddress}: start it, or open that port`,
+        `member ${name} is not responding at ${clientAddress}: start it, or open that port`,
     ),
   };
 }

@@ -7,15 +7,15 @@ async function machineOf({ io }: Context) {
 export const setUpVerbs = [
   verb({
     usage: 'init',
-    summary: 'start a secure store on this host',
+    summary: 'start a new, secured cluster on this host',
     description:
-      'Creates a certificate authority and a password for root, and runs the first member as a ' +
-      'service, with TLS and users. Can be repeated, and needs root.',
+      'Creates a certificate authority and a root password, then runs the first member as a ' +
+      'service with TLS and authentication enabled. Must be run as root, and is safe to rerun.',
     options: {
       '--address <address>':
-        'HOST or HOST:PORT at which other hosts reach the member (the address of the default route)',
+        "HOST or HOST:PORT that other hosts use to reach this member (default: this host's address on the default route)",
       '--restore <file>':
-        'after the loss of all members: begin with this backup, and the kept secrets in /etc/lockstep',
+        'after losing all members, start from this backup and the secrets you saved from /etc/lockstep (put them back there first)',
     },
     examples: 'lockstep member init --address 10.0.0.1',
     async run(context, options) {
@@ -25,13 +25,16 @@ export const setUpVerbs = [
   }),
   verb({
     usage: 'invite <address>',
-    summary: 'print the invitation with which another host joins',
+    summary: 'create an invitation for another host to join the cluster',
     description:
-      'Reserves a place for a member at this address, and prints a secret invitation for "lockstep ' +
-      'member join". The place has no vote until its host has joined. If the member at this ' +
-      'address does not answer, the new one replaces it. Withdraws an unused invitation for another ' +
-      'address. Run it as root on the host of "lockstep member init".',
-    operands: { address: { help: 'HOST or HOST:PORT at which other hosts reach the new member' } },
+      'Adds a pending member at this address and prints a secret invitation for "lockstep member ' +
+      'join". The pending member cannot vote until its host has joined. If an existing member at ' +
+      'this address is not responding, the new one replaces it. Any unused invitation for ' +
+      'another address is revoked. Run this as root on the host where you ran "lockstep member ' +
+      'init".',
+    operands: {
+      address: { help: 'HOST or HOST:PORT that other hosts use to reach the new member' },
+    },
     examples: 'lockstep member invite 10.0.0.2 | ssh root@10.0.0.2 lockstep member join -',
     async run(context, { address }) {
       const { invite } = await import('./invite.ts');
@@ -40,13 +43,14 @@ export const setUpVerbs = [
   }),
   verb({
     usage: 'join <invitation>',
-    summary: 'run a member of an existing store on this host',
+    summary: 'join this host to an existing cluster',
     description:
-      'Checks that this host and the members reach each other, runs the member as a service, and ' +
-      'waits until it votes. Can be repeated, and needs root.',
+      'Checks that this host and the existing members can reach each other, runs the new member ' +
+      'as a service, and waits for it to become a voter. Must be run as root, and is safe to ' +
+      'rerun.',
     operands: {
       invitation: {
-        help: 'a file with what "lockstep member invite" has printed, or - for standard input',
+        help: 'file containing the output of "lockstep member invite", or - for standard input',
       },
     },
     examples: 'lockstep member join invitation.txt',

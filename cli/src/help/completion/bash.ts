@@ -3,7 +3,7 @@ import type { Vocabulary } from './vocabulary.ts';
 
 /** Supports bash 3.2 and later, without the bash-completion package. */
 export function bashCompletion(vocabulary: Vocabulary): string {
-  return `# Completes lockstep in bash: source <(lockstep completion bash)
+  return `# bash completion for lockstep: source <(lockstep completion bash)
 ${tables(vocabulary)}
 _lockstep() {
   local REPLY='' at='' word i

@@ -13,7 +13,7 @@ export function fishCompletion({ commands }: Vocabulary): string {
     ...commands.flatMap(wordRows),
     ...subcommands.filter(({ runsCommand }) => runsCommand).map(commandRow),
   ];
-  return `# Completes lockstep in fish: lockstep completion fish > ~/.config/fish/completions/lockstep.fish
+  return `# fish completion for lockstep: lockstep completion fish > ~/.config/fish/completions/lockstep.fish
 function __lockstep_place
     set -l at
     set -l skip 0

@@ -4,7 +4,7 @@ import type { Vocabulary } from './vocabulary.ts';
 /** The script can be sourced, or saved as `_lockstep` in a directory of fpath. */
 export function zshCompletion(vocabulary: Vocabulary): string {
   return `#compdef lockstep
-# Completes lockstep in zsh: source <(lockstep completion zsh)
+# zsh completion for lockstep: source <(lockstep completion zsh)
 ${tables(vocabulary)}
 _lockstep() {
   local REPLY='' at='' word option=\${words[CURRENT-1]} cur=\${words[CURRENT]}
