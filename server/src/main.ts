@@ -52,40 +52,41 @@ export {
 export * from './start/deprecated-exports.ts';
 export type { Logger } from './start/log.ts';
 
-/** The settings of `lockstep serve` in camelCase, and the log. */
+/** The `lockstep serve` settings in camelCase, plus a logger. */
 export interface StartOptions extends Settings {
-  /** A logger, or the lowest level to log to standard output. Default `silent`. */
+  /** A logger, or the minimum level to log to standard output. Default: `silent`. */
   readonly log?: Logger | LogLevel | undefined;
 }
 
 export interface RunningMember extends AsyncDisposable {
   readonly config: MemberConfig;
-  /** The host:port at which clients connect, with the actual port. */
+  /** The host:port that clients connect to, with port 0 replaced by the bound port. */
   readonly clientAddress: string;
-  /** The host:port at which other members connect, with the actual port. */
+  /** The host:port that other members connect to, with port 0 replaced by the bound port. */
   readonly peerAddress: string;
-  /** Resolves when the cluster has a leader, so that the member can answer all requests. */
+  /** Resolves once the cluster has a leader and the member can serve all requests. */
   readonly ready: Promise<void>;
   /** Resolves with the reason if the member fails. */
   readonly failed: Promise<Error>;
   /** Reloads changed certificate files now instead of at the next connection. Never rejects. */
   reloadCertificates(): Promise<void>;
   /**
-   * Stops gracefully: transfers leadership, closes watches and completes requests in progress. Never rejects.
-   * Repeated calls return the same promise.
+   * Shuts down gracefully: transfers leadership, closes watches and completes in-flight requests. Never
+   * rejects. Repeated calls return the same promise.
    */
   close(): Promise<void>;
-  /** The same as {@link close}. */
+  /** Alias for {@link close}. */
   stop(): Promise<void>;
 }
 
 chooseLatin1(nodeLatin1);
 
 /**
- * Starts a member in this process. The settings have the defaults of `lockstep serve`, except that the log is silent.
- * With port 0 in `listen`, a single member chooses free ports for clients and peers. Sets no signal handlers and
- * never exits the process. Resolves when clients can connect; a cluster may not have elected its leader yet.
- * @throws ConfigError that lists each invalid setting and how to fix it.
+ * Starts a member in this process. The defaults match `lockstep serve`, except that logging is off. If
+ * `listen` uses port 0, a single-member cluster picks free client and peer ports. Never installs signal
+ * handlers or exits the process. Resolves as soon as clients can connect, which may be before the cluster
+ * has elected a leader.
+ * @throws ConfigError listing each invalid setting and how to fix it.
  * @throws Error if the member cannot start, for example because an address or the data directory is in use.
  */
 export async function startMember(options: StartOptions = {}): Promise<RunningMember> {
@@ -95,7 +96,9 @@ export async function startMember(options: StartOptions = {}): Promise<RunningMe
   const config = resolveConfig(withLevel, heapBytesMax(), (key) => key);
   if (typeof log !== 'string' && !isLogger(log)) {
     const levels = logLevels.join(', ');
-    throw new ConfigError([`log must be a logger with info, warn and error, or one of ${levels}`]);
+    throw new ConfigError([
+      `log must be a logger with info, warn and error methods, or one of ${levels}`,
+    ]);
   }
   const target = typeof log === 'string' ? openLog(config) : logOver(log, config.name);
   for (const warning of config.warnings) target.process('configured', warning);
@@ -201,7 +204,7 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
   const { address } = await serveClients(config, tls, served, closers);
   running.start();
   const ready = progress.untilReady((signal) => enableAuth(service, config.rootPassword, signal));
-  const started = `member ${config.name} serves clients at ${address}, members at ${peerAddress}`;
+  const started = `member ${config.name} is serving clients on ${address} and peers on ${peerAddress}`;
   log.process('started', started, {
     memberId: recovered.identity.memberId,
     clusterId: recovered.identity.clusterId,
@@ -285,7 +288,7 @@ class MemberProgress implements MemberEvents {
 
   stop(handOver: () => Promise<void>): Promise<void> {
     if (this.#stopped === undefined) {
-      this.#log.process('stopping', 'stopping as requested');
+      this.#log.process('stopping', 'shutting down gracefully');
       this.#stopped = handOver().then(() => closeAll(this.#closers));
     }
     return this.#stopped;

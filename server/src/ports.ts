@@ -10,19 +10,19 @@ export type Done = (error?: Error) => void;
 /** Called once, with the created file or an error. */
 export type Created = (error: Error | undefined, file?: DiskFile) => void;
 
-/** The files of one member, without subdirectories. */
+/** A member's data directory, as a flat list of files. */
 export interface Disk {
   /** The path of the directory, for log messages and errors. */
   readonly location: string;
-  /** Returns how many more bytes the disk can take. */
+  /** Returns the free disk space in bytes. */
   freeBytes?(): number;
-  /** Returns the size of all files. */
+  /** Returns the total size of all files in bytes. */
   usedBytes?(): number;
   /** Returns all file names, sorted. */
   list(): string[];
   /**
-   * With `read` and `write` the file must exist, with `create` it must not.
-   * @throws Error with the code of the operating system.
+   * Opens a file. It must already exist in `read` and `write` mode, and must not exist in `create` mode.
+   * @throws Error with the operating system's error code.
    */
   open(name: string, mode: 'read' | 'write' | 'create'): DiskFile;
   /** Atomic; replaces an existing file. Durable after {@link syncDirectory}. */
@@ -37,9 +37,9 @@ export interface Disk {
 
   /** Like {@link open} with `create`. */
   create(name: string, done: Created): void;
-  /** Like {@link rename} and {@link syncDirectory}. */
+  /** Equivalent to {@link rename} followed by {@link syncDirectory}. */
   publish(from: string, to: string, done: Done): void;
-  /** Like {@link remove}, in the order of the names, and {@link syncDirectory}. */
+  /** Equivalent to calling {@link remove} for each name in order, followed by {@link syncDirectory}. */
   removeAll(names: readonly string[], done: Done): void;
 }
 
@@ -57,15 +57,15 @@ export interface DiskFile {
    */
   write(offset: number, bytes: Uint8Array, done: Done): void;
   /**
-   * Writes bytes and makes them durable, with the new size if the file grows. Faster than `write` and `sync`. Do not
-   * retry after a failure, see {@link sync}.
-   * @param blockingMsMax permits a write that will probably be shorter to block the event loop, and to call `done` before
-   * the method returns if it succeeds. Default 0.
+   * Writes bytes and makes them durable, along with the new size if the file grows. Faster than `write`
+   * followed by `sync`. Do not retry after a failure (see {@link sync}).
+   * @param blockingMsMax if the write is expected to take less than this, it may block the event loop and,
+   * on success, call `done` synchronously. Default: 0.
    */
   writeDurable(offset: number, bytes: Uint8Array, done: Done, blockingMsMax?: number): void;
   /**
-   * Makes the size and all completed writes durable (fdatasync). Do not retry after a failure: it is then unknown
-   * which writes are durable.
+   * Makes the file size and all completed writes durable (fdatasync). Do not retry after a failure, because
+   * there is no way to know which writes reached the disk.
    */
   sync(done: Done): void;
   truncate(size: number): void;

@@ -3,7 +3,7 @@ import { ClientConnection } from './client-connection.ts';
 import type { SimApi } from './sim-api.ts';
 import type { SimTime } from './sim-time.ts';
 
-/** How clients are disconnected: `silent` drops all packets, `refused` refuses connections. */
+/** How clients are disconnected: `silent` drops all packets, and `refused` refuses connections. */
 export type CutKind = 'silent' | 'refused';
 
 interface Host {

@@ -29,19 +29,22 @@ export type ClusterSettings = Omit<
 >;
 
 export interface TestClusterOptions {
-  /** Number of members from 1 to 5, which are named a, b, c and so on. Default: 3. */
+  /** Number of members, from 1 to 5. They are named a, b, c and so on. Default: 3. */
   readonly members?: number | undefined;
-  /** An integer. Two runs with the same seed are identical. Default: 1. */
+  /** Integer random seed. Runs with the same seed are identical. Default: 1. */
   readonly seed?: number | undefined;
-  /** Timing and size settings of the members. The defaults are those of `lockstep serve`, but with smaller files. */
+  /**
+   * Timing and size settings for the members. The defaults match `lockstep serve`, except for smaller file
+   * sizes.
+   */
   readonly settings?: ClusterSettings | undefined;
   /** Latency of each frame in virtual milliseconds. Default: 0. */
   readonly networkDelayMs?: number | undefined;
   /** Maximum duration of a disk write or sync in virtual milliseconds. Default: 0. */
   readonly diskDelayMs?: number | undefined;
-  /** Start time of the wall clock in milliseconds since 1970. Default: 2030-01-01. */
+  /** Initial wall clock time in milliseconds since the Unix epoch. Default: 2030-01-01. */
   readonly wallMs?: number | undefined;
-  /** Called with a line for each event. The line starts with the virtual time. */
+  /** Called with one line per event, prefixed with the virtual time. */
   readonly trace?: ((line: string) => void) | undefined;
 }
 
@@ -82,14 +85,16 @@ export function checked(given: TestClusterOptions): CheckedOptions {
     const [least, most] = bounds[key];
     const value = options[key];
     if (Number.isInteger(value) && value >= least && value <= most) continue;
-    problems.push(`${key} must be a whole number from ${least} to ${most} (given: ${value})`);
+    problems.push(`${key} must be a whole number from ${least} to ${most} (got ${value})`);
   }
   for (const key of Object.keys(given)) {
     if (!Object.hasOwn(options, key)) {
-      problems.push(`unknown option "${key}"; use ${Object.keys(options).join(', ')}`);
+      problems.push(
+        `unknown option "${key}"; valid options are ${Object.keys(options).join(', ')}`,
+      );
     }
   }
-  if (problems.length > 0) throw new ConfigError(problems, 'the options of the test cluster');
+  if (problems.length > 0) throw new ConfigError(problems, 'the test cluster configuration');
   configOf(options, 'a');
   return options;
 }

@@ -32,7 +32,9 @@ export class Pump {
   /** Advances time by `ms`. @throws RangeError if the duration is invalid. */
   advance(ms: number): Promise<void> {
     if (!Number.isFinite(ms) || ms < 0) {
-      throw new RangeError(`advance(${ms}): the duration must be 0 or more milliseconds`);
+      throw new RangeError(
+        `advance(${ms}): the duration must be a non-negative number of milliseconds`,
+      );
     }
     return this.#move(async () => {
       await this.#moveTo(this.#time.now + ms, () => false);
@@ -73,7 +75,7 @@ export class Pump {
     let atOnce = 0;
     await settled();
     while (!isReached()) {
-      if (this.#closed) throw new Error('the cluster is closed, so its time cannot advance');
+      if (this.#closed) throw new Error('cannot advance time because the cluster is closed');
       const { nextAt } = time;
       if (nextAt === undefined || nextAt > until) {
         time.moveTo(until);
@@ -114,8 +116,9 @@ export class Pump {
 
 function loopError(now: number): string {
   return (
-    `virtual time is stuck at ${now} ms: more than ${eventsAtOnceMax} events have happened at that moment, so something ` +
-    'loops without waiting. Calls take no virtual time: let the loop wait for cluster.clock, or set networkDelayMs'
+    `virtual time is stuck at ${now} ms: more than ${eventsAtOnceMax} events ran ` +
+    'at that instant, so something is looping without waiting. Calls take no ' +
+    'virtual time, so make the loop wait on cluster.clock, or set networkDelayMs'
   );
 }
 

@@ -114,7 +114,7 @@ class SimSocket implements MemberEnd {
           this.#isReading = reading;
           if (reading) this.#readPending();
         },
-        finish: () => this.#close(goingAway, 'the member is stopping'),
+        finish: () => this.#close(goingAway, 'the member is shutting down'),
       },
     });
   }
@@ -173,7 +173,7 @@ class SimSocket implements MemberEnd {
   sweep(heartbeat: string | undefined): void {
     if (this.#countStall() > stallSweeps) return this.break('connection reset');
     if (this.#countSilence() > silenceSweeps) {
-      return this.#close(policyViolation, 'the client sent nothing for too long, not even a pong');
+      return this.#close(policyViolation, 'idle timeout: the client did not respond to pings');
     }
     if (heartbeat === undefined) return;
     this.#connection.sendToClient({ kind: 'ping' });

@@ -82,7 +82,7 @@ export class SimDisk implements Disk {
   open(name: string, mode: 'read' | 'write' | 'create'): DiskFile {
     const found = this.#names.get(name);
     if (mode === 'create') {
-      if (found !== undefined) throw diskError('EEXIST', `${name} exists already`);
+      if (found !== undefined) throw diskError('EEXIST', `${name} already exists`);
       const inode: Inode = { current: none, durable: none, dirty: new Map(), inFlight: new Set() };
       this.#change((names) => names.set(name, inode));
       return this.#handle(name, inode, true);
@@ -162,8 +162,8 @@ export class SimDisk implements Disk {
   }
 
   /**
-   * Simulates the end of the process without a power failure: handles become invalid, but written data
-   * remains readable. The data is still not durable.
+   * Simulates a process crash without a power failure: handles become invalid, and written data remains
+   * readable but is not yet durable.
    */
   kill(): void {
     this.#epoch++;
@@ -196,7 +196,7 @@ export class SimDisk implements Disk {
     inode.dirty.clear();
   }
 
-  /** Overwrites the end of a file with zeros, also after a crash, like a disk that has lost its write cache. */
+  /** Permanently overwrites the end of a file with zeros, simulating a disk that has lost its write cache. */
   eraseEnd(name: string, from: number): void {
     const inode = this.#existing(name);
     for (const bytes of new Set([inode.current, inode.durable])) bytes.fill(0, from);
@@ -225,7 +225,10 @@ export class SimDisk implements Disk {
     return this.capacityBytes - this.usedBytes();
   }
 
-  /** Returns a disk with the same files, all durable. With copies, a test can try many kinds of damage on one log. */
+  /**
+   * Returns a copy of the disk with all files durable, so a test can try several kinds of corruption on the
+   * same log.
+   */
   copy(): SimDisk {
     const { latencyMsMax, capacityBytes, location } = this;
     const seed = this.#random.next();

@@ -155,7 +155,8 @@ export class SimMember {
       openDirectory(disk, options, (error, recovered) => {
         if (epoch !== this.#epoch) return;
         clock.run(() => {
-          if (recovered === undefined) fail(error ?? new Error('the data directory did not open'));
+          if (recovered === undefined)
+            fail(error ?? new Error('could not open the data directory'));
           else this.#run(recovered, fail);
         });
       });
@@ -165,7 +166,7 @@ export class SimMember {
   #run(recovered: Recovered, failed: (error: Error) => void): void {
     const { random, peers, clients, loses, internalError } = this.#world;
     const clock = this.#clock;
-    for (const warning of recovered.warnings) this.#trace(`warns: ${warning}`);
+    for (const warning of recovered.warnings) this.#trace(`warning: ${warning}`);
     const individual = {
       clientAddress: this.address,
       peerAddress: this.peerAddress,
@@ -216,7 +217,7 @@ export class SimMember {
   resume(): void {
     if (!this.#isPaused) return;
     this.#isPaused = false;
-    this.#trace('goes on');
+    this.#trace('resumed');
     this.#clock.resume();
   }
 
@@ -252,7 +253,7 @@ export class SimMember {
 
   #failed(error: Error): void {
     this.#stoppedBy = error;
-    this.#trace(`stopped by itself: ${error.message}`);
+    this.#trace(`stopped with an error: ${error.message}`);
     this.#down();
   }
 

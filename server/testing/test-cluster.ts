@@ -34,11 +34,10 @@ const startMsMax = 60_000;
 const untilMsMax = 60_000;
 
 /**
- * Starts a cluster for tests in this process: the production server with a simulated disk, network and clock.
+ * Starts an in-process test cluster that runs the production server code on a simulated disk, network and clock.
  * Resolves when all members know the leader.
  *
- * Time passes only in {@link TestCluster.advance}. Everything that takes no virtual time happens
- * automatically.
+ * Time passes only during {@link TestCluster.advance}. Work that takes no virtual time runs automatically.
  * @throws ConfigError if an option is invalid.
  */
 export async function createTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
@@ -91,7 +90,7 @@ export class TestCluster implements AsyncDisposable {
       trace: (line) => this.#trace(line),
       internalError: (member, thrown) => {
         this.#internalErrors.push(thrown);
-        this.#trace(`${member} failed inside: ${String(thrown)}`);
+        this.#trace(`${member} had an internal error: ${String(thrown)}`);
       },
     };
     for (const name of names) {
@@ -111,7 +110,10 @@ export class TestCluster implements AsyncDisposable {
     return this.#members;
   }
 
-  /** The leader; undefined if there is none. If a deposed leader still considers itself leader, the newer term wins. */
+  /**
+   * The current leader, or undefined if there is none. If a deposed leader still considers itself the
+   * leader, the member with the newer term is returned.
+   */
   get leader(): TestMember | undefined {
     return this.members
       .filter(({ isLeader }) => isLeader)
@@ -128,7 +130,7 @@ export class TestCluster implements AsyncDisposable {
     return this.members.map(({ address }) => address);
   }
 
-  /** Returns the member with that name. @throws RangeError with the valid names. */
+  /** Returns the member with the given name. @throws RangeError listing the valid names. */
   member(name: string): TestMember {
     const found = this.members.find((member) => member.name === name);
     if (found === undefined) throw this.#unknown(name);
@@ -136,8 +138,8 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /**
-   * Creates a client that uses the virtual time of this cluster and is closed with the cluster. By default,
-   * its endpoints are all members.
+   * Creates a client that runs on the cluster's virtual time and is closed along with the cluster. By
+   * default, its endpoints include all members.
    */
   client(options: ClientOptions = {}): Client {
     this.#checkOpen();
@@ -157,9 +159,9 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /**
-   * Advances virtual time. Ticks, timers, timeouts and expiries run in order, and after each one all promises
-   * settle that can. Does not wait for anything outside the cluster, such as a file or a real timer.
-   * Concurrent calls run one after the other.
+   * Advances virtual time. Ticks, timers, timeouts and expirations run in order, and pending promise
+   * callbacks are flushed after each one. Does not wait for anything outside the cluster, such as file I/O
+   * or a real timer. Concurrent calls run sequentially.
    * @throws RangeError if the duration is invalid.
    */
   async advance(ms: number): Promise<void> {
@@ -168,10 +170,10 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /**
-   * Advances virtual time until a promise settles or a condition is true. The condition is checked after each
-   * event.
-   * @returns the result of the promise.
-   * @throws Error if `maxMs` (default: 60,000) passed first, or the error of the promise.
+   * Advances virtual time until a promise settles or a condition becomes true. The condition is checked
+   * after each event.
+   * @returns the promise's result.
+   * @throws Error if `maxMs` (default: 60,000) elapses first, or the promise's rejection reason.
    */
   async advanceUntil(condition: () => boolean, maxMs?: number): Promise<void>;
   async advanceUntil<Result>(promise: PromiseLike<Result>, maxMs?: number): Promise<Result>;
@@ -180,7 +182,7 @@ export class TestCluster implements AsyncDisposable {
     maxMs = untilMsMax,
   ): Promise<Result | undefined> {
     this.#checkOpen();
-    const late = `not settled within ${maxMs} virtual milliseconds; raise maxMs if it takes longer; real timers pass more slowly, so code under test should wait with the clock of the cluster`;
+    const late = `not settled within ${maxMs} ms of virtual time. Raise maxMs if it needs longer. Real timers do not follow virtual time, so code under test should wait on the cluster's clock`;
     if (typeof goal === 'function') {
       if (!(await this.#pump.advanceUntil(goal, maxMs))) throw new Error(late);
       return undefined;
@@ -204,7 +206,7 @@ export class TestCluster implements AsyncDisposable {
     const all = named.flat();
     for (const name of all) this.#host(name);
     const twice = all.find((name, at) => all.indexOf(name) !== at);
-    if (twice !== undefined) throw new RangeError(`"${twice}" is in two groups`);
+    if (twice !== undefined) throw new RangeError(`"${twice}" appears in more than one group`);
     const rest = [...this.#hosts.keys()].filter((name) => !all.includes(name));
     const sides = rest.length === 0 ? named : [...named, rest];
     this.#peers.heal();
@@ -233,7 +235,7 @@ export class TestCluster implements AsyncDisposable {
   /** Reconnects clients to one member or to all members. */
   restoreClients(to: string | 'all' = 'all'): void {
     for (const { address } of this.#chosen(to)) this.#network.restore(address);
-    this.#trace(`clients let through to ${to}`);
+    this.#trace(`clients reconnected to ${to}`);
   }
 
   /** Pauses the process of a member, like SIGSTOP or a long garbage collection. */
@@ -242,29 +244,27 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /**
-   * Resumes a paused process. The process handles the messages that arrived in the meantime, but missed ticks
-   * are skipped.
+   * Resumes a paused process. It handles the messages that arrived in the meantime, but skips the ticks
+   * that it missed.
    */
   resume(name: string): void {
     this.#host(name).resume();
   }
 
-  /**
-   * Simulates a power failure of a member: connections break, and unsynced writes may be lost completely or
-   * in part.
-   */
+  /** Simulates a power failure on a member: its connections drop, and some or all unsynced writes may be lost. */
   kill(name: string): void {
     this.#host(name).kill();
   }
 
   /**
-   * Stops a member gracefully: the member transfers its leadership and completes pending requests. Clients
-   * that do not read their responses are disconnected after 5 s. Advances virtual time as needed.
+   * Shuts a member down gracefully: it transfers leadership and completes pending requests. Clients that do
+   * not read their responses are disconnected after 5 s. Advances virtual time as needed.
    * @throws Error if the member is paused.
    */
   async stop(name: string): Promise<void> {
     const host = this.#host(name);
-    if (host.isPaused) throw new Error(`"${name}" is paused and cannot stop; resume or kill it`);
+    if (host.isPaused)
+      throw new Error(`"${name}" is paused and cannot be stopped; resume or kill it`);
     let isDone = !host.isOn;
     host.stop(() => {
       isDone = true;
@@ -279,9 +279,9 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /**
-   * Starts a new member with an empty disk and the peer address `<name>.test:2380`. The member joins the
-   * cluster after `add` or `replace` of `Members`. If a member with this name exists, its machine is
-   * replaced.
+   * Starts a new member with an empty disk and the peer address `<name>.test:2380`. It joins the cluster
+   * once you call `Members.add` or `Members.replace`. If a member with this name already exists, its
+   * machine is replaced.
    */
   join(name: string): TestMember {
     this.#checkOpen();
@@ -298,8 +298,8 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /**
-   * Restarts a member with its existing disk and another peer address, which is `host:port` with any host
-   * name. A running member is killed first. Use `update` of `Members` to register the address in the cluster.
+   * Restarts a member with its existing disk and a new peer address (`host:port`, with any host name). A
+   * running member is killed first. Call `Members.update` to register the new address with the cluster.
    */
   move(name: string, peerAddress: string): void {
     this.#host(name).move(peerAddress);
@@ -311,10 +311,10 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /**
-   * Drops replies to clients and breaks their connections, after the member has run the request. Replaces an
-   * earlier call.
-   * @param which a number: drops the replies to the next successful changes (puts, deletes, transactions and
-   * so on); a function: drops each reply for which the function returns true.
+   * Drops replies and breaks the client's connection after the member has executed the request. Overrides
+   * any earlier call.
+   * @param which the number of upcoming successful writes (puts, deletes, transactions and so on) whose
+   * replies to drop, or a function that returns true for each reply to drop.
    */
   dropReplies(which: number | ReplyFilter = 1): DroppedReplies {
     let count = 0;
@@ -341,12 +341,12 @@ export class TestCluster implements AsyncDisposable {
   /** Moves the wall clock of all clients forward or back, as an administrator or NTP might do. */
   jumpWallClock(ms: number): void {
     this.#wallOffsetMs += ms;
-    this.#trace(`the wall clock jumps by ${ms} ms`);
+    this.#trace(`the wall clock jumped by ${ms} ms`);
   }
 
   /**
    * Closes all clients and stops the cluster. Idempotent.
-   * @throws AggregateError if a member had an internal error, which a simulated fault must not cause.
+   * @throws AggregateError if a member had an internal error. Injected faults should never cause one.
    */
   async close(): Promise<void> {
     if (this.#isClosed) return;
@@ -358,7 +358,7 @@ export class TestCluster implements AsyncDisposable {
     this.#pump.close();
     await Promise.all(closed);
     if (this.#internalErrors.length === 0) return;
-    throw new AggregateError(this.#internalErrors, 'a member answered with an internal error');
+    throw new AggregateError(this.#internalErrors, 'a member responded with an internal error');
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -20,12 +20,12 @@ export class TestMember {
     return this.#host.address;
   }
 
-  /** The disk of the member's machine, which survives crashes. Use `failNext` and `flipBit` to damage it. */
+  /** The member's disk, which survives crashes. Use `failNext` and `flipBit` to inject faults. */
   get disk(): SimDisk {
     return this.#host.disk;
   }
 
-  /** False while the process is down or is still reading its disk. True while the process is paused. */
+  /** False while the process is down or still loading its data. Remains true while the process is paused. */
   get isUp(): boolean {
     return this.#host.member !== undefined;
   }
@@ -39,13 +39,13 @@ export class TestMember {
     return !this.isPaused && this.#host.member?.raft.role === 'leader';
   }
 
-  /** The name of the leader as this member knows it; undefined without a leader or while the member is down. */
+  /** The name of the leader according to this member; undefined if it knows of no leader or is down. */
   get leaderName(): string | undefined {
     const { member } = this.#host;
     return member?.machine.members.get(member.raft.leader)?.name;
   }
 
-  /** The Raft term of the member; 0 while the member is down. */
+  /** The member's Raft term; 0 while the member is down. */
   get term(): number {
     return this.#host.member?.raft.term ?? 0;
   }

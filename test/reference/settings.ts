@@ -18,28 +18,28 @@ import { code, page, table } from './markdown.ts';
 /** All settings of a member. The help of `lockstep serve` has the meanings, the schema has the valid values. */
 export function settingsPage(): string {
   return page(
-    '# Settings of a member',
+    '# Member settings',
     [
-      'You can give each setting as a flag, as an environment variable, or in a YAML file. Name the file with `--config` or `LOCKSTEP_CONFIG`.',
+      'You can specify each setting as a flag, as an environment variable, or in a YAML file. Pass the file with `--config` or `LOCKSTEP_CONFIG`.',
       '',
-      '- A flag overrides the environment variable, and the variable overrides the YAML file.',
-      '- In the YAML file, the name of a setting is its flag without the leading dashes, as in `data-dir: /var/lib/lockstep`.',
-      '- In the options of `startMember` from `lockstep/server`, the name of a setting is in camel case, as in `dataDir`.',
+      '- Flags override environment variables, which override the YAML file.',
+      '- In the YAML file, each key is the flag name without the leading dashes, as in `data-dir: /var/lib/lockstep`.',
+      '- `startMember` from `lockstep/server` takes the same settings in camelCase, as in `dataDir`.',
     ].join('\n'),
-    table(['Flag', 'Variable', 'Default', 'Meaning'], settingKeys.map(rowOf)),
-    '## Flags of etcd',
+    table(['Flag', 'Environment variable', 'Default', 'Description'], settingKeys.map(rowOf)),
+    '## etcd flags',
     [
-      '`lockstep serve` also accepts the flags and `ETCD_*` variables of etcd 3.4 to 3.6. Most of these flags have the same name',
-      "as a setting above. A `LOCKSTEP_*` variable overrides an `ETCD_*` variable. The YAML file may use etcd's names too.",
+      '`lockstep serve` also accepts the flags and `ETCD_*` environment variables of etcd 3.4 to 3.6. Most of these flags have the same name',
+      "as a setting above. `LOCKSTEP_*` variables override `ETCD_*` variables, and the YAML file also accepts etcd's names.",
       '',
-      'The following flags of etcd differ from the matching setting in name or unit. Write their values as you would for etcd,',
+      'The following etcd flags have a different name or unit than the corresponding setting. They take the same values as in etcd,',
       'for example `http://127.0.0.1:2379` or `1h30m`.',
     ].join('\n'),
-    table(['Flag of etcd', 'Setting'], etcdSettingFlags.map(etcdRowOf)),
-    `Some flags of etcd have a fixed value in Lockstep. If you give a different value, the member either warns or refuses the value. These flags are ${etcdFlagsWithFixedValue.map((name) => code(`--${name}`)).join(', ')}.`,
-    'A member accepts the following flags of etcd, but they have no effect:',
+    table(['etcd flag', 'Setting'], etcdSettingFlags.map(etcdRowOf)),
+    `These etcd flags have a fixed value in Lockstep, and any other value causes a warning or an error: ${etcdFlagsWithFixedValue.map((name) => code(`--${name}`)).join(', ')}.`,
+    'The following etcd flags are accepted but have no effect:',
     flagTable('Reason', etcdIdleFlags),
-    'A member refuses the following flags of etcd:',
+    'The following etcd flags are rejected:',
     flagTable('Alternative', etcdRefusedFlags),
   );
 }
@@ -93,8 +93,8 @@ function etcdRowOf(flag: string): string[] {
 const otherEffects: Readonly<Record<string, string>> = {
   'auto-tls': 'creates `--cert-file` and `--key-file` in the data directory',
   'peer-auto-tls': 'creates `--peer-cert-file` and `--peer-key-file` in the data directory',
-  'self-signed-cert-validity': 'years until these certificates expire',
-  'config-file': '`--config`, but the file replaces all flags and variables of etcd',
+  'self-signed-cert-validity': 'validity period of these certificates, in years',
+  'config-file': '`--config`, but the file replaces all etcd flags and environment variables',
 };
 
 /** Flags with the same text share a row. */

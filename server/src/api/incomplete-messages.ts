@@ -48,13 +48,14 @@ export function limitIncompleteMessages(
     if (bytes === 0 && held === 0) return;
     unfinished.release(held);
     held = unfinished.hold(bytes) ? bytes : 0;
-    if (held < bytes) return refuse('other messages are incomplete; try again');
+    if (held < bytes)
+      return refuse('too many partially received messages are being buffered; try again');
     unfinished.pace(reading, chunk.length);
     const isContinued = bytes > chunk.length;
     if (isContinued) return;
     clearTimeout(timer);
     if (bytes === 0) return;
-    timer = setTimeout(refuse, requestMs, 'the message timed out before it was complete');
+    timer = setTimeout(refuse, requestMs, 'timed out waiting for the rest of the message');
   });
   // Drops the unread bytes of a closed socket, which `ws` would read without a `data` event: they may continue a frame
   // whose mask is gone.

@@ -11,7 +11,7 @@ import { backupBlockBytes, backupDigestBytes } from '../storage/snapshots/snapsh
 const readBytes = 256 * 1024;
 
 export interface BackupStatus {
-  /** Hash of the state: the same on every member at the same log index. */
+  /** Hash of the state, identical on every member at the same log index. */
   readonly hash: number;
   readonly revision: number;
   readonly compactRevision: number;
@@ -67,7 +67,7 @@ export function readBackup(file: string, onChunk?: (chunk: Uint8Array) => void):
       throw new BackupError(
         file,
         covered,
-        'the SHA-256 checksum of the file does not match its content',
+        "the file's SHA-256 checksum does not match its contents",
       );
     }
     return { header, hash: decoder.hash, chunkBytes: decoder.chunkBytes, bytes: offset };
@@ -82,7 +82,7 @@ function opened(file: string): number {
     return openSync(file, 'r');
   } catch (error) {
     const reason = messageOf(error);
-    throw new Error(`the snapshot ${file} cannot be read (${reason})`, { cause: error });
+    throw new Error(`cannot read the snapshot ${file} (${reason})`, { cause: error });
   }
 }
 
@@ -97,7 +97,10 @@ function readableFile(name: string, descriptor: number): ReadableFile {
   };
 }
 
-/** Verifies a backup and returns a summary. @throws as {@link readBackup}. */
+/**
+ * Verifies a backup and returns a summary of its contents.
+ * @throws BackupError if the file is corrupt; Error if it cannot be read.
+ */
 export function backupStatus(file: string): BackupStatus {
   const restorer = new MachineRestorer();
   const { header, hash, bytes } = readBackup(file, (chunk) => restorer.push(chunk));

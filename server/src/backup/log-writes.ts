@@ -38,7 +38,7 @@ export async function readLogWrites(dataDir: string, from: number): Promise<Writ
   const disk = new SystemDisk(location, 'read');
   const identity = readDataDirectory(disk)?.identity;
   if (identity === undefined) {
-    throw new Error(`${location} is not the data directory of a member: set one with --data-dir`);
+    throw new Error(`${location} is not a member's data directory; specify one with --data-dir`);
   }
   const lock = await lockDirectory(location);
   try {
@@ -64,7 +64,7 @@ export async function readLogWrites(dataDir: string, from: number): Promise<Writ
 function snapshotBefore(disk: SystemDisk, identity: StorageIdentity, from: number): SnapshotReader {
   const all = snapshotNamesNewestFirst(disk).map((name) => readSnapshot(disk, name, identity));
   const found = all.find(({ meta }) => meta.index < from) ?? all.at(-1);
-  if (found === undefined) throw new Error(`${disk.location} has no snapshot`);
+  if (found === undefined) throw new Error(`${disk.location} does not contain a snapshot`);
   return found;
 }
 

@@ -123,7 +123,7 @@ test('a revision bump raises the revision and compacts the history, also in a sn
 test('a revision above the largest safe integer is refused', () => {
   assert.throws(
     () => restored(Number.MAX_SAFE_INTEGER),
-    /revision \d+ cannot be raised by \d+: the maximum is/,
+    /cannot bump revision \d+ by \d+: the maximum is/,
   );
 });
 

@@ -14,7 +14,7 @@ import {
   memberIdOf,
 } from '../member/membership/cluster-identity.ts';
 
-/** An amount to add to the revision, or `clock` to take the revision from the time of day. */
+/** An amount to add to the revision, or `clock` to derive the revision from the current time. */
 export type RevisionBump = number | 'clock';
 
 /**
@@ -26,8 +26,8 @@ function bumpToClock(revision: number, wallMs: number): number {
   const target = termAt(wallMs) + Math.floor(((wallMs % 1000) * termStepMax) / 1000);
   if (target > revision) return target - revision;
   throw new RangeError(
-    `the clock (${new Date(wallMs).toISOString()}) gives revision ${target}, but the data has ` +
-      `reached ${revision}: correct the clock, or give --bump-revision a number`,
+    `the system clock (${new Date(wallMs).toISOString()}) corresponds to revision ${target}, but ` +
+      `the data is already at revision ${revision}. Fix the clock, or pass a number to --bump-revision`,
   );
 }
 
@@ -125,7 +125,7 @@ export class NewClusterState {
     if (!Number.isSafeInteger(revision)) {
       const most = Number.MAX_SAFE_INTEGER - machine.store.revision;
       throw new RangeError(
-        `revision ${machine.store.revision} cannot be raised by ${revisionBump}: the maximum is ${most}`,
+        `cannot bump revision ${machine.store.revision} by ${revisionBump}: the maximum is ${most}`,
       );
     }
     machine.continueAt(revision);

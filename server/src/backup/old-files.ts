@@ -119,14 +119,15 @@ function checkFinished(disk: SystemDisk): void {
   const { location } = disk;
   if (isBeingReplaced(location)) {
     throw new Error(
-      `a recovery of the member in ${location} was interrupted, and its files are in ${oldFilesOf(location)}: run ` +
-        '"lockstep member recover" again, or the restore, which puts them back first; or remove both to start empty',
+      `recovery of the member in ${location} was interrupted, and its original files are ` +
+        `in ${oldFilesOf(location)}. Rerun "lockstep member recover" or the restore (either ` +
+        'one moves the files back first), or remove both directories to start with no data',
     );
   }
   const found = readDataDirectory(disk);
   if (found?.complete !== false || found.identity.origin === undefined) return;
   throw new Error(
-    `restoring a snapshot into ${location} was interrupted: run "lockstep snapshot restore" again, or remove its files ` +
-      'to start empty',
+    `a snapshot restore into ${location} was interrupted. Run "lockstep ` +
+      'snapshot restore" again, or empty the directory to start with no data',
   );
 }

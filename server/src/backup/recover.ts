@@ -19,9 +19,12 @@ import { replaceMember, revisionBumpDefault, segmentBytesDefault } from './resto
 
 export interface RecoverOptions {
   readonly dataDir: string;
-  /** If false, only returns what a recovery would do. An interrupted earlier recovery is reverted in any case. */
+  /**
+   * If false, performs a dry run that only reports what would happen. An interrupted earlier recovery is
+   * reverted either way.
+   */
   readonly confirmed: boolean;
-  /** Raises the revision, as for a restore. */
+  /** Bumps the revision, as in a restore. */
   readonly revisionBump?: RevisionBump | undefined;
   /** Default: 64 MiB. */
   readonly segmentBytes?: number | undefined;
@@ -31,22 +34,23 @@ export interface Recovery {
   readonly name: string;
   readonly oldClusterId: string;
   readonly oldMembers: readonly string[];
-  /** Ids of the new cluster; undefined if nothing was changed. */
+  /** The new cluster and member IDs; undefined if nothing was changed. */
   readonly clusterId: string | undefined;
   readonly memberId: string | undefined;
   readonly revision: number;
   readonly keys: number;
-  /** Number of log entries that this member did not know to be committed, and that are kept. */
+  /** Number of log entries that were kept even though this member did not know them to be committed. */
   readonly uncommitted: number;
-  /** The directory with the old files. */
+  /** The directory that holds the old files. */
   readonly keptAt: string;
   readonly warnings: readonly string[];
 }
 
 /**
- * After the loss of the majority, turns a member's data directory into that of a new cluster with only this
- * member. The old files are kept in a subdirectory. Reverts an interrupted earlier recovery first.
- * @throws Error if the directory is in use, damaged, or not a data directory.
+ * Recovers from a permanent loss of quorum by converting a member's data directory into a new single-member
+ * cluster. The old files are kept in a subdirectory. If an earlier recovery was interrupted, it is reverted
+ * first.
+ * @throws Error if the directory is in use, corrupt, or not a data directory.
  */
 export async function recoverMember(options: RecoverOptions): Promise<Recovery> {
   const dataDir = existingDirectory(options.dataDir);
@@ -58,7 +62,7 @@ export async function recoverMember(options: RecoverOptions): Promise<Recovery> 
     if (wasInterrupted) putBack(dataDir);
     const found = readDataDirectory(disk);
     if (found === undefined || !found.complete) {
-      throw new Error(`${dataDir} is not the data directory of a member: set one with --data-dir`);
+      throw new Error(`${dataDir} is not a member's data directory; specify one with --data-dir`);
     }
     const { identity } = found;
     const keptAt = oldFilesOf(dataDir);
@@ -114,14 +118,14 @@ export function existingDirectory(given: string): string {
   const dataDir = resolve(given);
   if (existsSync(dataDir)) return dataDir;
   throw new Error(
-    `the directory ${dataDir} does not exist: set the data directory of a member with --data-dir`,
+    `the directory ${dataDir} does not exist; specify a member's data directory with --data-dir`,
   );
 }
 
 function warningsOf(machine: Machine, { memberId }: DirectoryIdentity): string[] {
   if (!machine.alarms.hasFor(memberId, 'corrupt')) return [];
   return [
-    "this member's state differed from the others': if the data of another member still exists, recover from that member",
+    "this member's state had diverged from the rest of the cluster; if another member's data still exists, recover from that member instead",
   ];
 }
 
@@ -134,7 +138,7 @@ function open(
     const options = { identity, members: [], founding: false, segmentBytes };
     const log = { monotonicMs: () => performance.now(), walFailed: reject };
     openDirectory(disk, { ...options, ...log }, (error, recovered) => {
-      if (recovered === undefined) reject(error ?? new Error(`${disk.location} did not open`));
+      if (recovered === undefined) reject(error ?? new Error(`could not open ${disk.location}`));
       else resolve(recovered);
     });
   });

@@ -33,17 +33,17 @@ export const segmentBytesDefault = 64 * 1024 * 1024;
 
 export interface RestoreOptions {
   readonly file: string;
-  /** Must be empty or missing, unless `inPlace` is set; may be a mount point. */
+  /** Must be empty or not exist yet, unless `inPlace` is set. May be a mount point. */
   readonly dataDir: string;
   readonly name: string;
   /** All members of the new cluster, including this member. */
   readonly initialCluster: readonly InitialMember[];
   readonly initialClusterToken: string;
-  /** Default: {@link revisionBumpDefault}. 0 keeps revisions and history. */
+  /** Default: 1,000,000,000. Use 0 to preserve revisions and history. */
   readonly revisionBump?: RevisionBump | undefined;
   /**
-   * Restores an existing member as the only one of the new cluster. The member then starts with its
-   * old settings, whatever members they list. Its old files are kept in a subdirectory.
+   * Restores an existing member as the sole member of the new cluster. It can then start with its existing
+   * settings, regardless of which members they list. Its old files are kept in a subdirectory.
    */
   readonly inPlace?: boolean | undefined;
   readonly segmentBytes?: number | undefined;
@@ -54,15 +54,15 @@ export interface Restored {
   readonly memberId: string;
   readonly revision: number;
   readonly keys: number;
-  /** The directory with the old files, if there were any. */
+  /** The directory that holds the old files, if there were any. */
   readonly keptAt?: string;
 }
 
 /**
- * Creates the data directory for a member of a new cluster from a backup. After an interruption, no member
- * starts on the incomplete directory, and another restore replaces it.
- * @throws BackupError if the file is damaged; Error if the directory is in use or not empty, or if the name
- * is not among the members.
+ * Restores a backup into a data directory for one member of a new cluster. If the restore is interrupted,
+ * no member will start from the incomplete directory, and running the restore again overwrites it.
+ * @throws BackupError if the file is corrupt; Error if the directory is in use or not empty, or if `name`
+ * is not in `initialCluster`.
  */
 export async function restoreBackup(options: RestoreOptions): Promise<Restored> {
   const { inPlace = false } = options;
@@ -98,13 +98,13 @@ function restoredMember(options: RestoreOptions): NewMember {
   const own = listed.find((member) => member.name === name);
   if (own === undefined) {
     const names = listed.map((member) => member.name).join(', ');
-    throw new Error(`the initial cluster has no member "${name}": it must be one of ${names}`);
+    throw new Error(`the initial cluster has no member named "${name}"; valid names are ${names}`);
   }
   const members = inPlace ? [own] : listed;
   if (revisionBump === 'clock' && members.length > 1) {
     throw new Error(
-      'members that are restored separately cannot agree on a time: with --bump-revision clock, ' +
-        'restore one member with --config, and add the others',
+      '--bump-revision clock would give each separately restored member a different ' +
+        'revision. Restore a single member with --config, then add the others',
     );
   }
   // The file is read twice: the ids depend on its content, and the new state depends on the ids.
@@ -183,7 +183,8 @@ export async function makeMember(disk: Disk, what: NewMember): Promise<void> {
   await new Promise<void>((resolve, reject) => {
     const log = { segmentBytes, monotonicMs: () => performance.now(), walFailed: reject };
     createWith(disk, { identity, ...log }, state, (error, made) => {
-      if (made === undefined) return reject(error ?? new Error(`${disk.location} was not made`));
+      if (made === undefined)
+        return reject(error ?? new Error(`could not create ${disk.location}`));
       made.wal.close(() => resolve());
     });
   });
@@ -204,7 +205,7 @@ function refuseUsed(dataDir: string): void {
   );
   if (first === undefined) return;
   throw new Error(
-    `${dataDir} is not empty (it contains ${first}): restore a snapshot into a new directory. Set another with ` +
-      '--data-dir, or move this one away',
+    `${dataDir} is not empty (it contains ${first}), and a snapshot must be restored into ` +
+      'a new directory. Choose a different --data-dir, or move this directory out of the way',
   );
 }

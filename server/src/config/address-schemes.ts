@@ -38,8 +38,8 @@ export function schemeProblems(raw: RawConfig, nameOf: SettingWording): string[]
       if (isSecure(url) === isTls) return [];
       const other = url.replace(/^\w+/, isTls ? 'https' : 'http');
       return isTls
-        ? `${url} is plaintext, and a port with ${nameOf(certificate)} accepts only TLS: write ${other}, or omit ${nameOf(certificate)}`
-        : `${url} needs a certificate: give ${joined(certificates.map(nameOf))}, or write ${other}`;
+        ? `${url} is a plaintext URL, but ${nameOf(certificate)} makes the port TLS-only; use ${other}, or remove ${nameOf(certificate)}`
+        : `${url} requires a certificate; set ${joined(certificates.map(nameOf))}, or use ${other}`;
     });
   });
   const { certificates } = ports.client;
@@ -49,7 +49,7 @@ export function schemeProblems(raw: RawConfig, nameOf: SettingWording): string[]
     ...ofPorts,
     ...ofMetrics.map(
       (url) =>
-        `${url} needs a certificate: give ${joined(certificates.map(nameOf))}, or write ${url.replace('https', 'http')}`,
+        `${url} requires a certificate; set ${joined(certificates.map(nameOf))}, or use ${url.replace('https', 'http')}`,
     ),
   ];
 }

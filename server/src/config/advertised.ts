@@ -14,8 +14,8 @@ export function wildcardProblem(
   const advertised = given[key];
   if (!isWildcard(advertised ?? given[source] ?? '')) return undefined;
   return advertised === undefined
-    ? `${nameOf(source)} is on all addresses, so ${nameOf(key)} must be the address that other hosts connect to`
-    : `${nameOf(key)} is ${advertised}, which other hosts cannot connect to; use the address of this host`;
+    ? `${nameOf(source)} is a wildcard address, so ${nameOf(key)} must be set to an address that other hosts can reach`
+    : `${nameOf(key)} is ${advertised}, which other hosts cannot connect to; use this host's own address`;
 }
 
 export function isWildcard(checked: string): boolean {

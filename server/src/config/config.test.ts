@@ -79,14 +79,14 @@ test('settings accept numbers and lists as text, and an initial cluster as text 
 
 test('an invalid address is refused with its flag and the expected form', () => {
   for (const [bad, expected] of [
-    ['2379', /--listen is not host:port; use host:port.*given: "2379"/],
-    [':2379', /--listen is not host:port/],
+    ['2379', /--listen must be in the form host:port, for example .*got "2379"/],
+    [':2379', /--listen must be in the form host:port/],
     [
       'unix://a:1',
-      /--listen is unix:\/\/a:1; the only valid URLs are http:\/\/host:port and https/,
+      /--listen is unix:\/\/a:1; a URL must be in the form http:\/\/host:port or https/,
     ],
-    ['10.0.0.1:70000', /has a port above 65535/],
-    ['::1:2379', /without brackets; use brackets, for example \[::1\]:2379/],
+    ['10.0.0.1:70000', /has a port number greater than 65535/],
+    ['::1:2379', /must be enclosed in brackets, for example \[::1\]:2379/],
     [2379, /--listen must be host:port/],
   ] as const) {
     const [problem = '', ...more] = problemsOf({ listen: bad });
@@ -105,7 +105,7 @@ test('two spellings of an IPv6 address are the same address', () => {
       ...place,
       initialCluster: 'a=[::1]:2380,b=[0:0::1]:2380,c=[::1]:2384',
     }).join(),
-    /gives \[0:0::1\]:2380 to more than one member/,
+    /assigns \[0:0::1\]:2380 to more than one member/,
   );
   assert.match(
     problemsOf({ listen: '[::1]:2379', peerListen: '[0::1]:2379' }).join(),
@@ -115,7 +115,7 @@ test('two spellings of an IPv6 address are the same address', () => {
 });
 
 test('quotation marks around a value are named', () => {
-  assert.match(problemsOf({ name: '"a"' }).join(), /\(given with quotation marks: "a"\)$/);
+  assert.match(problemsOf({ name: '"a"' }).join(), /\(got "a", including the quotation marks\)$/);
 });
 
 test('all invalid names, numbers and levels are reported at once', () => {
@@ -126,8 +126,8 @@ test('all invalid names, numbers and levels are reported at once', () => {
     logLevel: 'loud',
   });
   assert.equal(problems.length, 4, problems.join('\n'));
-  assert.match(problems.join('\n'), /--name must be letters/);
-  assert.match(problems.join('\n'), /--heartbeat-ms must be a whole number.*given: "soon"/);
+  assert.match(problems.join('\n'), /--name must be at most 64 letters/);
+  assert.match(problems.join('\n'), /--heartbeat-ms must be a whole number.*got "soon"/);
   assert.match(problems.join('\n'), /--wal-segment-bytes must be a whole number from 65536/);
   assert.match(problems.join('\n'), /--log-level must be one of trace, debug/);
 });
@@ -135,11 +135,11 @@ test('all invalid names, numbers and levels are reported at once', () => {
 test('an initial cluster must contain this member, with its own peer address', () => {
   assert.match(
     problemsOf({ name: 'd', initialCluster: three })[0] ?? '',
-    /--name is "d", the cluster is a, b, c/,
+    /--name is "d", but the listed members are a, b, c/,
   );
   assert.match(
     problemsOf({ name: 'b', initialCluster: three })[0] ?? '',
-    /says that "b" is at 127\.0\.0\.1:2382, but its peer address is 127\.0\.0\.1:2380; .*--peer-listen 127\.0\.0\.1:2382/,
+    /lists "b" at 127\.0\.0\.1:2382, but its peer address is 127\.0\.0\.1:2380; .*--peer-listen 127\.0\.0\.1:2382/,
   );
   const fits = resolveConfig({ name: 'b', initialCluster: three, listen: '127.0.0.1:2381' });
   assert.equal(fits.initialCluster.length, 3);
@@ -150,14 +150,14 @@ test('an initial cluster with duplicate names or addresses is refused', () => {
     name: 'a',
     initialCluster: 'a=127.0.0.1:2380,a=127.0.0.1:2380,c=127.0.0.1:1',
   });
-  assert.match(problems.join('\n'), /names "a" more than once/);
-  assert.match(problems.join('\n'), /gives 127\.0\.0\.1:2380 to more than one member/);
+  assert.match(problems.join('\n'), /lists "a" more than once/);
+  assert.match(problems.join('\n'), /assigns 127\.0\.0\.1:2380 to more than one member/);
 });
 
-test('an entry of the initial cluster that is not name=host:port is refused', () => {
+test('an entry of the initial cluster that is not in the form name=host:port is refused', () => {
   assert.match(
     problemsOf({ initialCluster: 'default' })[0] ?? '',
-    /"default" is not name=host:port/,
+    /"default" is not in the form name=host:port/,
   );
 });
 
@@ -173,9 +173,9 @@ test('a cluster of 1, 3 or 5 members is accepted, 2 and 4 warn, 0 and 6 are refu
   }
   assert.match(
     problemsOf({ name: 'm0', initialCluster: clusterOf(6) })[0] ?? '',
-    /must be 1, 3 or 5/,
+    /must list 1, 3 or 5/,
   );
-  assert.match(problemsOf({ initialCluster: [] })[0] ?? '', /must be 1, 3 or 5/);
+  assert.match(problemsOf({ initialCluster: [] })[0] ?? '', /must list 1, 3 or 5/);
 });
 
 test('an election timeout shorter than five heartbeats is refused', () => {
@@ -190,7 +190,7 @@ test('a wildcard listen address needs an advertise address in a cluster, and cau
   const problems = problemsOf({ join: '127.0.0.1:2384', listen: '0.0.0.0:2379' });
   assert.match(
     problems.join('\n'),
-    /--peer-advertise must be the address that other hosts connect to/,
+    /--peer-advertise must be set to an address that other hosts can reach/,
   );
   const listed = resolveConfig({ name: 'a', initialCluster: three, peerListen: '0.0.0.0:2380' });
   assert.deepEqual([listed.peerAdvertise, listed.warnings], ['127.0.0.1:2380', []]);
@@ -246,7 +246,7 @@ test('the quota defaults to 2 GiB, and is reduced to half of a smaller heap', ()
   assert.equal(reduced.quotaBytes, 1.5 * gibibyte);
   assert.match(
     reduced.warnings.join(),
-    /^--quota-bytes is 2147483648, but the quota is 1610612736, .*--max-old-space-size=4096$/,
+    /^--quota-bytes is 2147483648, but the quota was reduced to 1610612736 .*--max-old-space-size=4096$/,
   );
 });
 
@@ -292,14 +292,11 @@ test('a joining member contacts the other members of the initial cluster, or of 
 
 test('contradictory or empty join settings are refused and explained', () => {
   const cases: readonly (readonly [RawConfig, RegExp])[] = [
-    [
-      { initialClusterState: 'existing' },
-      /--initial-cluster must contain a member other than this one/,
-    ],
-    [{ join: '127.0.0.1:1', initialCluster: 'default=127.0.0.1:2380' }, /exclude each other/],
-    [{ join: '127.0.0.1:1', initialClusterState: 'new' }, /joins a running cluster/],
-    [{ join: 'a=127.0.0.1:1' }, /--join must not have names; use host:port,host:port/],
-    [{ join: '' }, /--join must name at least one host:port/],
+    [{ initialClusterState: 'existing' }, /--initial-cluster must list at least one other member/],
+    [{ join: '127.0.0.1:1', initialCluster: 'default=127.0.0.1:2380' }, /are mutually exclusive/],
+    [{ join: '127.0.0.1:1', initialClusterState: 'new' }, /is for joining a running cluster/],
+    [{ join: 'a=127.0.0.1:1' }, /--join must not include member names; use host:port,host:port/],
+    [{ join: '' }, /--join must contain at least one host:port/],
     [{ initialClusterState: 'old' }, /must be one of new, existing/],
   ];
   for (const [raw, expected] of cases) assert.throws(() => resolveConfig(raw), expected);

@@ -21,13 +21,13 @@ test('all problems with etcd flags are reported at once', () => {
 test('variables have the names of etcd, and empty ones are ignored', () => {
   const given = etcdFromEnvironment({ ETCD_NAME: 'a', ETCD_DATA_DIR: '', ETCD_PRE_VOTE: 'true' });
   assert.deepEqual(given, { name: 'a', 'pre-vote': 'true' });
-  assert.throws(() => mergeSources({}, { ETCD_PROXY: 'on' }), /ETCD_PROXY is on; there is no/);
+  assert.throws(() => mergeSources({}, { ETCD_PROXY: 'on' }), /ETCD_PROXY is on, but there is no/);
 });
 
 test('the command line cannot have a setting under both its etcd name and its Lockstep name', () => {
   assert.throws(
     () => mergeSources({ listen: '127.0.0.1:1', listenClientUrls: 'http://127.0.0.1:2' }, {}),
-    /--listen-client-urls and --listen are the same setting: use one of them/,
+    /--listen-client-urls and --listen are the same setting; use only one of them/,
   );
   const kept = { autoCompactionRetention: '9', autoCompactionRevisions: '8' };
   assert.throws(
@@ -122,7 +122,7 @@ test('a file of --config-file replaces the other settings of etcd, with a warnin
   assert.deepEqual(raw, { name: 'a', dataDir: '/x' });
   assert.match(
     warnings.join(),
-    /^--log-level, ETCD_NAME have no effect: as in etcd, the file of ETCD/,
+    /^--log-level, ETCD_NAME have no effect: as in etcd, the file passed to ETCD/,
   );
   const { raw: combined } = mergeSources({}, variables, {}, { ...file, namedBy: undefined });
   assert.equal(combined.name, 'b');
@@ -189,7 +189,7 @@ test('--auto-tls has no effect on plaintext URLs, as in etcd', () => {
   assert.deepEqual(plain.selfSigned, []);
   assert.match(
     plain.warnings.join('\n'),
-    /^--auto-tls has no effect, .* write https:\/\/127\.0\.0\.1:1\nETCD_PEER_AUTO_TLS has no effect/,
+    /^--auto-tls has no effect because .* use https:\/\/127\.0\.0\.1:1\nETCD_PEER_AUTO_TLS has no effect/,
   );
   const { clientTls, peerTls } = resolveConfig(plain.raw);
   assert.deepEqual([clientTls, peerTls], [undefined, undefined]);
@@ -198,7 +198,7 @@ test('--auto-tls has no effect on plaintext URLs, as in etcd', () => {
   const { raw, nameOf } = mergeSources(mixed, {});
   assert.throws(
     () => resolveConfig(raw, undefined, nameOf),
-    /:1 is plaintext, .* omit --auto-tls$/,
+    /:1 is a plaintext URL, .* remove --auto-tls$/,
   );
 });
 
@@ -247,7 +247,7 @@ test('a misspelt LOCKSTEP variable causes a warning, but a variable of a CLI com
     },
   );
   assert.deepEqual(warnings, [
-    'LOCKSTEP_DATADIR is not a setting; did you mean LOCKSTEP_DATA_DIR?',
+    'LOCKSTEP_DATADIR is not a known setting; did you mean LOCKSTEP_DATA_DIR?',
   ]);
 });
 
@@ -317,11 +317,11 @@ test('the scheme of a URL must match the certificates of the port', () => {
   assert.deepEqual(outcomeOf({ ...urls('https', 'http'), ...certificates }), taken);
   assert.deepEqual(outcomeOf({ ...urls('https', 'https'), ...certificates, ...peers }), taken);
   assert.deepEqual(outcomeOf(urls('https', 'https')), [
-    `https://${client} needs a certificate: give --cert-file and --key-file, or write http://${client}`,
-    `https://${peer} needs a certificate: give --peer-cert-file, --peer-key-file and --peer-trusted-ca-file, or write http://${peer}`,
+    `https://${client} requires a certificate; set --cert-file and --key-file, or use http://${client}`,
+    `https://${peer} requires a certificate; set --peer-cert-file, --peer-key-file and --peer-trusted-ca-file, or use http://${peer}`,
   ]);
   assert.deepEqual(outcomeOf({ ...urls('http', 'http'), ...certificates }), [
-    `http://${client} is plaintext, and a port with --cert-file accepts only TLS: write https://${client}, or omit --cert-file`,
+    `http://${client} is a plaintext URL, but --cert-file makes the port TLS-only; use https://${client}, or remove --cert-file`,
   ]);
   const metrics = (scheme: string) => ({ ETCD_LISTEN_METRICS_URLS: `${scheme}://10.0.0.1:2381` });
   const secure = { ...urls('https', 'http'), ...certificates };
@@ -329,21 +329,21 @@ test('the scheme of a URL must match the certificates of the port', () => {
   assert.deepEqual(outcomeOf({ ...secure, ...metrics('https') }), taken);
   assert.match(
     outcomeOf({ ...urls('http', 'http'), ...metrics('https') }).join(),
-    /^https:\/\/10\.0\.0\.1:2381 needs a certificate: give --cert-file and --key-file/,
+    /^https:\/\/10\.0\.0\.1:2381 requires a certificate; set --cert-file and --key-file/,
   );
   const mixed = { ...urls('https', 'http'), ETCD_ADVERTISE_CLIENT_URLS: 'http://a.example:2379' };
   assert.match(
     outcomeOf({ ...mixed, ...certificates }).join(),
-    /^http:\/\/a\.example:2379 is plaintext/,
+    /^http:\/\/a\.example:2379 is a plaintext URL/,
   );
   // All addresses of a port must have the same scheme.
   const other = 'http://127.0.0.1:2379';
   const both = { ...urls('https', 'http'), ETCD_LISTEN_CLIENT_URLS: `https://${client},${other}` };
   assert.match(
     outcomeOf({ ...both, ...certificates }).join(),
-    /^http:\/\/127\.0\.0\.1:2379 is plaintext/,
+    /^http:\/\/127\.0\.0\.1:2379 is a plaintext URL/,
   );
-  assert.match(outcomeOf(both).join(), /^https:\/\/10\.0\.0\.1:2379 needs a certificate/);
+  assert.match(outcomeOf(both).join(), /^https:\/\/10\.0\.0\.1:2379 requires a certificate/);
 });
 
 test('durationMs reads durations in the syntax of Go', () => {

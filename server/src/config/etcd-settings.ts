@@ -190,7 +190,7 @@ function withoutReplaced(
   ].filter((name) => name !== namedBy);
   const warning =
     `${ignored.join(', ')} ${ignored.length === 1 ? 'has' : 'have'} no effect: as in etcd, ` +
-    `the file of ${namedBy} replaces them; name the file with --config to combine them`;
+    `the file passed to ${namedBy} replaces all other etcd settings. To combine them, pass the file to --config instead`;
   return {
     options: withoutNames(options, flags),
     environment: withoutNames(environment, variables),
@@ -220,7 +220,7 @@ function refuseTwice(
         .map(settingName)
         // etcd accepts two of its own flags, such as --debug and --log-level.
         .filter((other) => !etcdReaders.has(other))
-        .map((other) => `${say(name)} and ${say(other)} are the same setting: use one of them`)
+        .map((other) => `${say(name)} and ${say(other)} are the same setting; use only one of them`)
     );
   });
   if (twice.length > 0) throw new ConfigError(twice);
@@ -252,7 +252,7 @@ function misspeltVariables(environment: Environment): string[] {
     .flatMap((name) => {
       const near = nearest(name.slice(prefix.length), known);
       const isSetting = near === undefined || name === prefix + near;
-      return isSetting ? [] : [`${name} is not a setting; did you mean ${prefix}${near}?`];
+      return isSetting ? [] : [`${name} is not a known setting; did you mean ${prefix}${near}?`];
     })
     .sort();
 }
@@ -373,7 +373,7 @@ function selfSignedOf(
     if (url === undefined) return true;
     const secure = url.replace('http:', 'https:');
     warnings.push(
-      `${say(flag)} has no effect, because ${url} is plaintext: for TLS, write ${secure}`,
+      `${say(flag)} has no effect because ${url} is a plaintext URL; to enable TLS, use ${secure}`,
     );
     return false;
   };
@@ -383,7 +383,7 @@ function selfSignedOf(
   const peer = needsPeer && isOn('peer-auto-tls', 'peer') ? planned('peer') : undefined;
   if (peer !== undefined && settings.peerTrustedCaFile !== undefined) {
     throw new ConfigError([
-      '--peer-auto-tls creates certificates that --peer-trusted-ca-file cannot verify: use only one of them',
+      '--peer-auto-tls creates certificates that --peer-trusted-ca-file cannot verify; use only one of them',
     ]);
   }
   return {
@@ -407,6 +407,6 @@ function refuseEmptyMemberNames(raw: RawConfig, environment: Environment): void 
   const empty = keys.map(settingVariable).find((name) => environment[name] === '');
   if (empty === undefined) return;
   throw new ConfigError([
-    `${empty} is empty, so every client could act as a member: set it to the names of the members`,
+    `${empty} is empty, which would let any client act as a member; set it to the names in the members' certificates`,
   ]);
 }

@@ -52,12 +52,12 @@ const golden: readonly (readonly [name: string, value: string, outcome: string])
   [
     'listen-peer-urls',
     'http://10.0.0.5:2380,http://127.0.0.1:2380',
-    '{"peerListen":"http://10.0.0.5:2380"} warns: --listen-peer-urls names 2 URLs, and a member has one address here: it uses http://10.0.0.5:2380 and ignores http://127.0.0.1:2380',
+    '{"peerListen":"http://10.0.0.5:2380"} warns: --listen-peer-urls lists 2 URLs, but only one is supported; using http://10.0.0.5:2380 and ignoring http://127.0.0.1:2380',
   ],
   [
     'listen-client-urls',
     'unix://a:1',
-    'refused: --listen-client-urls is unix://a:1; the only valid URLs are http://host:port and https://host:port',
+    'refused: --listen-client-urls is unix://a:1; a URL must be in the form http://host:port or https://host:port',
   ],
   [
     'listen-client-urls',
@@ -72,7 +72,7 @@ const golden: readonly (readonly [name: string, value: string, outcome: string])
   [
     'listen-client-urls',
     'http://127.0.0.1:2379/etcd',
-    'refused: --listen-client-urls is http://127.0.0.1:2379/etcd, which has a path; use http://127.0.0.1:2379',
+    'refused: --listen-client-urls is http://127.0.0.1:2379/etcd, which includes a path; use http://127.0.0.1:2379',
   ],
   [
     'listen-metrics-urls',
@@ -87,7 +87,7 @@ const golden: readonly (readonly [name: string, value: string, outcome: string])
   [
     'advertise-client-urls',
     '"http://a.example:2379"',
-    'refused: --advertise-client-urls is "http://a.example:2379", with quotation marks: remove them',
+    'refused: --advertise-client-urls is "http://a.example:2379", including the quotation marks; remove them',
   ],
   ['advertise-client-urls', 'http://a.example:2379', '{"advertise":"http://a.example:2379"}'],
   ['listen-peer-urls', 'http://127.0.0.1:2380', '{"peerListen":"http://127.0.0.1:2380"}'],
@@ -99,7 +99,7 @@ const golden: readonly (readonly [name: string, value: string, outcome: string])
   [
     'quota-backend-bytes',
     '-1',
-    '{} warns: --quota-backend-bytes is -1, but there is always a quota: it has its default size',
+    '{} warns: --quota-backend-bytes is -1, but the quota cannot be disabled; using the default quota',
   ],
   ['auto-compaction-retention', '0', '{"autoCompactionRetentionMs":0}'],
   ['auto-compaction-retention', '1', '{"autoCompactionRetentionMs":3600000}'],
@@ -107,7 +107,7 @@ const golden: readonly (readonly [name: string, value: string, outcome: string])
   [
     'auto-compaction-retention',
     'soon',
-    'refused: --auto-compaction-retention is "soon"; use a duration such as 30m or 1h30m, or 1 for an hour',
+    'refused: --auto-compaction-retention is "soon"; use a duration such as 30m or 1h30m, or a number of hours',
   ],
   ['snapshot-catchup-entries', '100', '{"logEntriesKept":"100"}'],
   ['experimental-snapshot-catchup-entries', '100', '{"logEntriesKept":"100"}'],
@@ -115,7 +115,7 @@ const golden: readonly (readonly [name: string, value: string, outcome: string])
   [
     'experimental-corrupt-check-time',
     '0s',
-    '{} warns: --experimental-corrupt-check-time has no effect: members always compare their states at intervals, see --hash-check-ms',
+    '{} warns: --experimental-corrupt-check-time has no effect: members always compare their state periodically (see --hash-check-ms)',
   ],
   [
     'corrupt-check-time',
@@ -130,7 +130,7 @@ const golden: readonly (readonly [name: string, value: string, outcome: string])
   [
     'initial-cluster',
     'a=http://127.0.0.1:2380,a=http://10.0.0.1:2380,b=http://10.0.0.2:2380',
-    '{"initialCluster":"a=http://10.0.0.1:2380,b=http://10.0.0.2:2380"} warns: --initial-cluster has several URLs for a member, which has one address here: it ignores a=http://127.0.0.1:2380',
+    '{"initialCluster":"a=http://10.0.0.1:2380,b=http://10.0.0.2:2380"} warns: --initial-cluster lists multiple URLs for the same member, but only one is supported; ignoring a=http://127.0.0.1:2380',
   ],
   [
     'initial-cluster',
@@ -148,20 +148,16 @@ const golden: readonly (readonly [name: string, value: string, outcome: string])
   [
     'strict-reconfig-check',
     'false',
-    '{} warns: --strict-reconfig-check has no effect: membership changes that would lose the quorum are always refused',
+    '{} warns: --strict-reconfig-check has no effect: membership changes that would break quorum are always rejected',
   ],
   ['pre-vote', 'true', '{}'],
   [
     'unsafe-no-fsync',
     'true',
-    '{} warns: --unsafe-no-fsync has no effect: each write is always synced to disk before its response',
+    '{} warns: --unsafe-no-fsync has no effect: every write is synced to disk before it is acknowledged',
   ],
   ['enable-v2', 'false', '{}'],
-  [
-    'enable-v2',
-    'true',
-    '{} warns: --enable-v2 has no effect: the v2 API is not supported, only v3',
-  ],
+  ['enable-v2', 'true', '{} warns: --enable-v2 has no effect: only the v3 API is supported'],
   ...['true', 'True', 't', '1', 'yes'].map((yes) => ['pre-vote', yes, '{}'] as const),
   ...['false', 'FALSE', 'F', '0', 'no'].map((no) => ['enable-v2', no, '{}'] as const),
   ['enable-v2', 'maybe', 'refused: --enable-v2 is "maybe"; use true or false'],
@@ -171,22 +167,22 @@ const golden: readonly (readonly [name: string, value: string, outcome: string])
   [
     'proxy',
     'on',
-    'refused: --proxy is on; there is no proxy mode: give clients the endpoints of all members',
+    'refused: --proxy is on, but there is no proxy mode; configure clients with the endpoints of all members instead',
   ],
   [
     'log-outputs',
     '/var/log/a.log',
-    '{} warns: --log-outputs is /var/log/a.log, but the log is written to standard output: redirect it',
+    '{} warns: --log-outputs is /var/log/a.log, but logs are always written to standard output; redirect that instead',
   ],
   [
     'snapshot-count',
     '10000',
-    '{} warns: --snapshot-count has no effect: snapshots depend on the size of the log, see --snapshot-bytes-min',
+    '{} warns: --snapshot-count has no effect: snapshots are triggered by log size (see --snapshot-bytes-min)',
   ],
   [
     'force-new-cluster',
     'true',
-    'refused: --force-new-cluster is not supported: it would recover the member again at each start: run "lockstep member recover" once',
+    'refused: --force-new-cluster is not supported: it would repeat the recovery on every start; run "lockstep member recover" once instead',
   ],
   ['force-new-cluster', 'false', '{}'],
   ['enable-pprof', 'False', '{}'],

@@ -76,37 +76,41 @@ const settings: Readonly<Record<(typeof etcdSettingFlags)[number], Reader>> = {
   'auto-tls': whether(() => ({})),
   'peer-auto-tls': whether(() => ({})),
   'self-signed-cert-validity': (value) =>
-    /^\d{1,3}$/.test(value) ? {} : { problem: `is "${value}"; use a number of years` },
+    /^\d{1,3}$/.test(value) ? {} : { problem: `is "${value}"; expected a number of years` },
   'config-file': () => ({}),
 };
 
 const fixed: Readonly<Record<(typeof etcdFlagsWithFixedValue)[number], Reader>> = {
   'strict-reconfig-check': always(
     true,
-    'membership changes that would lose the quorum are always refused',
+    'membership changes that would break quorum are always rejected',
   ),
   'pre-vote': always(true, 'members always use pre-vote'),
-  'initial-election-tick-advance': always(true, 'a single member always elects itself at once'),
-  'unsafe-no-fsync': always(false, 'each write is always synced to disk before its response'),
-  'enable-v2': always(false, 'the v2 API is not supported, only v3'),
-  'enable-grpc-gateway': always(true, 'the JSON API is always on'),
+  'initial-election-tick-advance': always(true, 'a single member always elects itself immediately'),
+  'unsafe-no-fsync': always(false, 'every write is synced to disk before it is acknowledged'),
+  'enable-v2': always(false, 'only the v3 API is supported'),
+  'enable-grpc-gateway': always(true, 'the JSON API is always enabled'),
   metrics: (value) =>
-    value === 'basic' ? {} : { warning: 'has no effect: /metrics always has all metrics' },
+    value === 'basic' ? {} : { warning: 'has no effect: /metrics always includes all metrics' },
   proxy: (value) =>
     value === 'off'
       ? {}
       : {
-          problem: `is ${value}; there is no proxy mode: give clients the endpoints of all members`,
+          problem: `is ${value}, but there is no proxy mode; configure clients with the endpoints of all members instead`,
         },
   'log-outputs': (value) =>
     ['default', 'stdout'].includes(value)
       ? {}
-      : { warning: `is ${value}, but the log is written to standard output: redirect it` },
+      : {
+          warning: `is ${value}, but logs are always written to standard output; redirect that instead`,
+        },
   'bcrypt-cost': (value) => {
     if (Number(value) === bcryptCost) return {};
     return Number(value) < bcryptCost
-      ? { warning: `has no effect: the cost is always ${bcryptCost}` }
-      : { problem: `is ${value}; the cost of a password hash is always ${bcryptCost}: omit it` };
+      ? { warning: `has no effect: the bcrypt cost is always ${bcryptCost}` }
+      : {
+          problem: `is ${value}, but the bcrypt cost is always ${bcryptCost}; remove this setting`,
+        };
   },
 };
 
@@ -165,7 +169,7 @@ function oneUrl(key: SettingKey): Reader {
     const used = mostReachable(urls);
     const ignored = urls.filter((url) => url !== used);
     if (ignored.length === 0) return { set: { [key]: used } };
-    const warning = `names ${urls.length} URLs, and a member has one address here: it uses ${used} and ignores ${ignored.join(', ')}`;
+    const warning = `lists ${urls.length} URLs, but only one is supported; using ${used} and ignoring ${ignored.join(', ')}`;
     return { set: { [key]: used }, warning };
   };
 }
@@ -182,7 +186,7 @@ function initialCluster(value: string): Meaning {
   const kept = [...urls].map(([name, all]) => `${name}=${mostReachable(all)}`);
   const ignored = urlsOf(value).filter((entry) => !kept.includes(entry));
   if (ignored.length === 0) return { set: { initialCluster: value } };
-  const warning = `has several URLs for a member, which has one address here: it ignores ${ignored.join(', ')}`;
+  const warning = `lists multiple URLs for the same member, but only one is supported; ignoring ${ignored.join(', ')}`;
   return { set: { initialCluster: kept.join(',') }, warning };
 }
 
@@ -210,8 +214,8 @@ function urlsOf(value: string): string[] {
 
 /** Accepts both schemes: `address-schemes.ts` compares the scheme with the certificates. */
 function urlProblem(url: string): string | undefined {
-  if (url === '') return 'has no URL; use for example http://127.0.0.1:2379';
-  if (/^["']/.test(url)) return `is ${url}, with quotation marks: remove them`;
+  if (url === '') return 'must contain a URL, for example http://127.0.0.1:2379';
+  if (/^["']/.test(url)) return `is ${url}, including the quotation marks; remove them`;
   if (!url.includes('://')) return `is "${url}", which is not a URL; use http://${url}`;
   const address = hostPortOf(url);
   return typeof address === 'string' ? undefined : address.problem;
@@ -221,7 +225,7 @@ function quota(value: string): Meaning {
   // As in etcd, 0 means the default.
   if (value === '0') return {};
   if (!/^-\d+$/.test(value)) return { set: { quotaBytes: value } };
-  return { warning: `is ${value}, but there is always a quota: it has its default size` };
+  return { warning: `is ${value}, but the quota cannot be disabled; using the default quota` };
 }
 
 /**
@@ -234,7 +238,7 @@ function retention(value: string, mode: unknown): Meaning {
   }
   const ms = durationMs(/^\d+$/.test(value) ? `${value}h` : value);
   if (ms === undefined)
-    return { problem: `is "${value}"; use a duration such as 30m or 1h30m, or 1 for an hour` };
+    return { problem: `is "${value}"; use a duration such as 30m or 1h30m, or a number of hours` };
   return { set: { autoCompactionRetentionMs: ms } };
 }
 
@@ -249,7 +253,7 @@ function corruptCheck(value: string): Meaning {
   if (ms === undefined) return { problem: `is "${value}"; use a duration such as 4h` };
   if (ms > 0) return { set: { hashCheckMs: ms } };
   return {
-    warning: 'has no effect: members always compare their states at intervals, see --hash-check-ms',
+    warning: 'has no effect: members always compare their state periodically (see --hash-check-ms)',
   };
 }
 

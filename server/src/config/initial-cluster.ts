@@ -35,19 +35,15 @@ export function joinOf(
   }
   for (const key of ['join', 'initialCluster'] as const) {
     if (discoverySrv === undefined || given[key] === undefined) continue;
-    problems.push(
-      `${nameOf('discoverySrv')} and ${nameOf(key)} exclude each other: use one of them`,
-    );
+    problems.push(`${nameOf('discoverySrv')} and ${nameOf(key)} are mutually exclusive`);
   }
   if (join !== undefined) {
     if (initialCluster !== undefined) {
-      problems.push(
-        `${nameOf('join')} and ${nameOf('initialCluster')} exclude each other: use one of them`,
-      );
+      problems.push(`${nameOf('join')} and ${nameOf('initialCluster')} are mutually exclusive`);
     }
     if (initialClusterState === 'new') {
       problems.push(
-        `${nameOf('join')} joins a running cluster, but ${nameOf('initialClusterState')} is new`,
+        `${nameOf('join')} is for joining a running cluster, but ${nameOf('initialClusterState')} is "new"`,
       );
     }
     return join;
@@ -56,8 +52,8 @@ export function joinOf(
   const others = initialCluster?.filter((entry) => entry.name !== name) ?? [];
   if (others.length === 0 && discoverySrv === undefined) {
     problems.push(
-      `${nameOf('initialClusterState')} is existing, so ${nameOf('initialCluster')} must contain a member ` +
-        `other than this one; or use ${nameOf('join')}`,
+      `${nameOf('initialClusterState')} is "existing", so ${nameOf('initialCluster')} ` +
+        `must list at least one other member; add one, or use ${nameOf('join')}`,
     );
   }
   return others.map((entry) => entry.address);
@@ -77,7 +73,7 @@ export function checkCluster(
   const { peerAdvertise, isAdvertised, isNew } = place;
   const flag = nameOf('initialCluster');
   if (entries.length === 0 || (isNew && entries.length > membersMax)) {
-    problems.push(`${flag} names ${entries.length} members; it must be 1, 3 or ${membersMax}`);
+    problems.push(`${flag} lists ${entries.length} members; it must list 1, 3 or ${membersMax}`);
   } else if (isNew && entries.length % 2 === 0) {
     const [less, more] = [entries.length - 1, entries.length + 1];
     warnings.push(
@@ -94,24 +90,26 @@ export function checkCluster(
         .filter((value, at, all) => all.findIndex((other) => isSame(other, value)) !== at),
     );
   for (const double of twice(({ name }) => name, Object.is)) {
-    problems.push(`${flag} names "${double}" more than once; each member needs its own name`);
+    problems.push(`${flag} lists "${double}" more than once; member names must be unique`);
   }
   for (const double of twice(({ address }) => address, isSameAddress)) {
-    problems.push(`${flag} gives ${double} to more than one member; each needs its own address`);
+    problems.push(
+      `${flag} assigns ${double} to more than one member; peer addresses must be unique`,
+    );
   }
   const own = entries.find((entry) => entry.name === name);
   if (own === undefined && entries.length > 0) {
     const names = entries.map((entry) => entry.name).join(', ');
     problems.push(
-      `${flag} does not name this member: ${nameOf('name')} is "${name}", the cluster is ${names}`,
+      `${flag} does not include this member: ${nameOf('name')} is "${name}", but the listed members are ${names}`,
     );
   } else if (own !== undefined && own.address !== peerAdvertise) {
     const remedy = isAdvertised
       ? `${nameOf('peerAdvertise')} ${own.address}`
       : `${nameOf('peerListen')} ${own.address} (or ${nameOf('peerAdvertise')})`;
     problems.push(
-      `${flag} says that "${name}" is at ${own.address}, but its peer address is ${peerAdvertise}; ` +
-        `make them equal, for example with ${remedy}`,
+      `${flag} lists "${name}" at ${own.address}, but its peer address ` +
+        `is ${peerAdvertise}; make them match, for example with ${remedy}`,
     );
   }
 }

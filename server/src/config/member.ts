@@ -35,61 +35,67 @@ export interface MemberConfig extends AuthConfig, TlsConfig {
   readonly advertise: string;
   /** Additional listen addresses for clients. */
   readonly alsoListen: readonly string[];
-  /** Listen addresses that only serve `/metrics` and the health checks. */
+  /** Listen addresses that serve only `/metrics` and the health checks. */
   readonly metricsListen: readonly string[];
-  /** Those of `metricsListen` that use TLS, with the certificates of the client port. */
+  /** The `metricsListen` addresses that use TLS. They share the client port's certificates. */
   readonly metricsTls: readonly string[];
   /** The peer port: the address to listen on, and the address that other members connect to. */
   readonly peerListen: string;
   readonly peerAdvertise: string;
-  /** True if the settings name a fixed peer address, so that other members may know it. */
+  /** True if a fixed peer address is configured, which other members may already know. */
   readonly hasPeerSetting?: boolean | undefined;
-  /** True for TLS for clients without any peer setting: the peer port then serves on loopback while there are no peers. */
+  /**
+   * True if client TLS is enabled and no peer settings are configured. The peer port then binds to loopback
+   * as long as there are no peers.
+   */
   readonly isPeerPortOnlyForPeers?: boolean | undefined;
-  /** The founding members, including this one, sorted by name. Empty if the DNS has them. */
+  /** The initial members, including this one, sorted by name. Empty when using DNS discovery. */
   readonly initialCluster: readonly ClusterEntry[];
   /** `existing` if this member joins a running cluster. */
   readonly initialClusterState: InitialClusterState;
-  /** Peer addresses of the running cluster to join; undefined for a founding member. */
+  /** Peer addresses of the running cluster to join; undefined for an initial member. */
   readonly join: readonly string[] | undefined;
-  /** The domain whose SRV records contain the members, and the suffix of the service in these records. */
+  /** The domain whose SRV records list the members, and the service name suffix used in those records. */
   readonly discoverySrv?: string | undefined;
   readonly discoverySrvName?: string | undefined;
   /** Distinguishes clusters with the same initial members. */
   readonly initialClusterToken: string;
   /** Additional origins and host names that browsers may use. */
   readonly allowOrigins: readonly string[];
-  /** Additional host names of the member, at which clients may read keys without TLS. */
+  /** Additional host names that clients may use to read keys from this member without TLS. */
   readonly hostWhitelist: readonly string[];
-  /** The name and the colour of the cluster in the console, such as `production:red`. */
+  /** The cluster's name and color in the console, such as `production:red`. */
   readonly consoleLabel?: string | undefined;
   readonly heartbeatMs: number;
   readonly electionMs: number;
   readonly walSegmentBytes: number;
   /** Minimum growth of the log between two snapshots. */
   readonly snapshotBytesMin: number;
-  /** Limits of the applied log entries that are kept in memory, by number and by size. */
+  /** Maximum number and total size of applied log entries kept in memory. */
   readonly logEntriesKept: number;
   readonly logBytesKept: number;
-  /** When more proposed bytes than this are not committed yet, writes fail with `too_many_requests`. */
+  /** Once uncommitted proposals exceed this many bytes, writes fail with `too_many_requests`. */
   readonly uncommittedBytesMax: number;
-  /** When the estimated memory for keys, history and leases exceeds this quota, writes that need space fail with `no_space`. */
+  /**
+   * Once the estimated memory used by keys, history and leases exceeds this quota, writes that add data
+   * fail with `no_space`.
+   */
   readonly quotaBytes: number;
   readonly autoCompactionMode: AutoCompactionMode;
-  /** For mode `periodic`; 0 keeps all history. */
+  /** Applies in `periodic` mode; 0 keeps all history. */
   readonly autoCompactionRetentionMs: number;
-  /** For mode `revision`; 0 keeps all history. */
+  /** Applies in `revision` mode; 0 keeps all history. */
   readonly autoCompactionRevisions: number;
-  /** 0 keeps no compacted versions. */
+  /** Size limit for the archive of compacted values; 0 disables the archive. */
   readonly archiveBytes: number;
   readonly archiveRetentionMs?: number | undefined;
   readonly maxRequestBytes?: number | undefined;
   readonly maxTxnOps?: number | undefined;
   readonly hashCheckMs: number;
-  /** While a member has this limit, the cluster version is not raised above it. */
+  /** Caps the cluster version for as long as any member has this setting. */
   readonly clusterVersionMax?: number | undefined;
   readonly logLevel: LogLevel;
-  /** Enables authentication when a new cluster starts, and is the password of its user root. */
+  /** The root password. If set, authentication is enabled when a new cluster starts. */
   readonly rootPassword?: string | undefined;
   /** Warnings about settings that are valid but not recommended. */
   readonly warnings: readonly string[];
@@ -127,14 +133,17 @@ export function resolveConfig(
   const asked: Found = { problems, warnings, nameOf };
   const ofGateway = upstreamKeys.find((key) => raw[key] !== undefined);
   if (ofGateway !== undefined) {
-    problems.push(`${nameOf(ofGateway)} is a setting of a gateway, and a member has no upstream`);
+    problems.push(
+      `${nameOf(ofGateway)} applies only to gateways; a member has no upstream cluster`,
+    );
   }
   const isLimited =
     raw.autoCompactionRetentionMs !== undefined || raw.autoCompactionRevisions !== undefined;
   if (isLimited && raw.archiveBytes === undefined && raw.archiveRetentionMs === undefined) {
     warnings.push(
-      'beyond the retention of automatic compaction, replaced and deleted values stay in an archive and in backups, without a limit in time: ' +
-        `set ${nameOf('archiveRetentionMs')}, or ${nameOf('archiveBytes')} (0 keeps none)`,
+      'overwritten and deleted values remain in the archive and in backups after ' +
+        'automatic compaction, with no time limit. To limit this, set ' +
+        `${nameOf('archiveRetentionMs')} or ${nameOf('archiveBytes')} (0 disables the archive)`,
     );
   }
   const join = joinOf(given, asked);
@@ -188,8 +197,9 @@ export function resolveConfig(
 
 export function openPeerPortWarning(address: string, nameOf: SettingWording = asFlag): string {
   return (
-    `the peer port ${address} has no TLS, so everyone who can reach it can act as a member: ` +
-    `use ${nameOf('peerCertFile')}, or set ${nameOf('peerListen')} of a single member to 127.0.0.1:${portOf(address)}`
+    `the peer port ${address} does not use TLS, so anyone who can reach it ` +
+    `can act as a member. Set ${nameOf('peerCertFile')} or, for a single-member ` +
+    `cluster, set ${nameOf('peerListen')} to 127.0.0.1:${portOf(address)}`
   );
 }
 
@@ -205,7 +215,7 @@ function limitWithin(
   const used = Math.max(least, Math.min(value, most));
   if (used !== value)
     warnings.push(
-      `${nameOf(key)} is ${value}, but the limit is ${used}: it can be ${least} to ${most}`,
+      `${nameOf(key)} is ${value}, outside the supported range of ${least} to ${most}; using ${used}`,
     );
   return { [key]: used };
 }
@@ -220,9 +230,9 @@ function sizesOf(
   const { quotaBytes = defaults.quotaBytes } = given;
   if (given.quotaBytes !== undefined && quotaBytes > quotaBytesMax) {
     warnings.push(
-      `${nameOf('quotaBytes')} is ${quotaBytes}, but the quota is ${quotaBytesMax}, the most that the heap can hold: to get more, ` +
-        'start the member, where there is enough memory, with ' +
-        `NODE_OPTIONS=--max-old-space-size=${Math.ceil((2 * quotaBytes) / 2 ** 20)}`,
+      `${nameOf('quotaBytes')} is ${quotaBytes}, but the quota was reduced to ${quotaBytesMax} ` +
+        'to fit in the heap. For the full quota, run the member on a host with enough memory ' +
+        `and set NODE_OPTIONS=--max-old-space-size=${Math.ceil((2 * quotaBytes) / 2 ** 20)}`,
     );
   }
   return {
@@ -274,7 +284,7 @@ function checkWildcards(
     const message = wildcardProblem(key, given, nameOf);
     if (message === undefined) continue;
     if (key === 'peerAdvertise' && !isSingle) problems.push(message);
-    else warnings.push(`${message}; until then it is ${own[key]}`);
+    else warnings.push(`${message} (using ${own[key]} for now)`);
   }
 }
 
@@ -282,7 +292,7 @@ function nextPort(listen: string, problems: string[], nameOf: SettingWording): s
   const port = portOf(listen);
   if (port === 65_535) {
     problems.push(
-      `${nameOf('listen')} has the port 65535, so the default peer port does not exist; set ${nameOf('peerListen')}`,
+      `${nameOf('listen')} uses port 65535, so the default peer port (client port + 1) is out of range; set ${nameOf('peerListen')}`,
     );
   }
   // With port 0, the system chooses both ports.

@@ -48,11 +48,11 @@ export const oneOf = <const Word extends string>(words: readonly [Word, ...Word[
     z.enum(words, `must be one of ${words.join(', ')}`),
   );
 
-export const text = z.string('must be text').trim().min(1, 'must not be empty');
+export const text = z.string('must be a string').trim().min(1, 'must not be empty');
 
 export const memberName = text.regex(
   /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/,
-  'must be letters, digits, ".", "_" and "-", at most 64, beginning with a letter or digit',
+  'must be at most 64 letters, digits, ".", "_" or "-", starting with a letter or digit',
 );
 
 /** `NAME` or `NAME:COLOUR`. The style sheet of the console has the same colours. */
@@ -66,7 +66,7 @@ export const dnsName = text
   .transform((given) => given.replace(/\.$/, ''))
   .refine(
     (name) => /^[^\s:/.]+(\.[^\s:/.]+)*$/.test(name),
-    'must be a domain, such as example.com',
+    'must be a domain name, such as example.com',
   );
 
 /** host:port or, as in etcd, a URL, whose scheme is checked in `address-schemes.ts`. */
@@ -89,7 +89,7 @@ export const list = z.preprocess(
           .map((part) => part.trim())
           .filter(Boolean)
       : given,
-  z.array(text, 'must be a list or comma-separated text'),
+  z.array(text, 'must be a list or a comma-separated string'),
 );
 
 /** A list whose entries may be comma-separated too, as in `--allow-origin a,b`. */
@@ -103,7 +103,10 @@ export const addresses = z.preprocess(
   (given) =>
     typeof given === 'string' ? given.split(',').filter((part) => part.trim() !== '') : given,
   z.array(
-    address.refine((one) => !one.includes('='), 'must not have names; use host:port,host:port'),
+    address.refine(
+      (one) => !one.includes('='),
+      'must not include member names; use host:port,host:port',
+    ),
     'must be host:port,host:port',
   ),
 );
@@ -133,7 +136,7 @@ export const cluster = z.preprocess(
           const message =
             cut > 0 && typeof address !== 'string'
               ? address.problem
-              : `"${entry}" is not name=host:port`;
+              : `entry "${entry}" is not in the form name=host:port`;
           context.addIssue({ code: 'custom', message });
         }
       }
@@ -155,11 +158,11 @@ export function hostPortOf(given: string): string | { readonly problem: string }
   if (scheme !== undefined) {
     if (scheme !== 'http' && scheme !== 'https') {
       return {
-        problem: `is ${given}; the only valid URLs are http://host:port and https://host:port`,
+        problem: `is ${given}; a URL must be in the form http://host:port or https://host:port`,
       };
     }
     if (path !== '' && path !== '/') {
-      return { problem: `is ${given}, which has a path; use ${scheme}://${address}` };
+      return { problem: `is ${given}, which includes a path; use ${scheme}://${address}` };
     }
     if (!/:\d+$/.test(address)) {
       return { problem: `is ${given}, which has no port; use ${scheme}://${address}:2379` };
@@ -173,11 +176,11 @@ function addressProblem(given: string): string | undefined {
   const match = /^(\[[0-9A-Fa-f:.]+\]|[^\s:/[\]]+):(\d{1,5})$/.exec(given);
   if (match === null) {
     if (/^[0-9A-Fa-f:]*:[0-9A-Fa-f:]*:\d+$/.test(given)) {
-      return 'is an IPv6 address without brackets; use brackets, for example [::1]:2379';
+      return 'is an IPv6 address and must be enclosed in brackets, for example [::1]:2379';
     }
-    return 'is not host:port; use host:port, for example 127.0.0.1:2379';
+    return 'must be in the form host:port, for example 127.0.0.1:2379';
   }
-  return Number(match[2]) > 65_535 ? 'has a port above 65535' : undefined;
+  return Number(match[2]) > 65_535 ? 'has a port number greater than 65535' : undefined;
 }
 
 /** Splits a valid address. Returns an IPv6 host without brackets and in its shortest form, so that it can be compared. */

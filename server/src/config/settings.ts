@@ -85,7 +85,7 @@ export const schema = z.object({
   initialCluster: cluster.optional(),
   initialClusterState: oneOf(initialClusterStates).optional(),
   join: addresses
-    .refine((given) => given.length > 0, 'must name at least one host:port')
+    .refine((given) => given.length > 0, 'must contain at least one host:port')
     .optional(),
   discoverySrv: dnsName.optional(),
   discoverySrvName: text.optional(),
@@ -123,13 +123,16 @@ export const schema = z.object({
 
 export type SettingKey = keyof z.infer<typeof schema>;
 
-/** The settings of a member as options for programs. Undefined settings get their defaults. */
+/** Member settings for programmatic use. Settings left undefined use their defaults. */
 export type Settings = {
   readonly [Key in Exclude<keyof typeof schema.shape, 'initialCluster' | UpstreamKey>]?:
     | z.infer<typeof schema>[Key]
     | undefined;
 } & {
-  /** A map from name to host:port of the founding members, or an array or text of `name=host:port`. */
+  /**
+   * The initial members, as a map from name to host:port, or as an array or comma-separated string of
+   * `name=host:port`.
+   */
   readonly initialCluster?:
     | Readonly<Record<string, string>>
     | readonly string[]
@@ -177,7 +180,9 @@ export function parsedSettings(raw: RawConfig, nameOf: SettingWording): z.infer<
 
 function givenValue(given: unknown): string {
   if (given === undefined) return '';
-  if (typeof given !== 'string') return ` (given: ${JSON.stringify(given)})`;
+  if (typeof given !== 'string') return ` (got ${JSON.stringify(given)})`;
   // `docker --env-file`, for example, keeps the quotation marks of a value.
-  return /^["']/.test(given) ? ` (given with quotation marks: ${given})` : ` (given: "${given}")`;
+  return /^["']/.test(given)
+    ? ` (got ${given}, including the quotation marks)`
+    : ` (got "${given}")`;
 }

@@ -25,7 +25,7 @@ export function rawFromSettings(settings: Settings): RawConfig {
       near === undefined ? `valid settings are ${known.join(', ')}` : `did you mean "${near}"?`;
     return `there is no setting "${name}"; ${hint}`;
   });
-  throw new ConfigError(problems, 'the options');
+  throw new ConfigError(problems, 'the options object');
 }
 
 /** Returns the settings among parsed flags. */

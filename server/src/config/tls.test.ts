@@ -63,28 +63,31 @@ test('the variables for TLS have the names of the flags', () => {
 });
 
 for (const [raw, problem] of [
-  [{ certFile: 'c' }, /^--cert-file needs --key-file as well$/],
-  [{ keyFile: 'k' }, /^--key-file needs --cert-file as well$/],
+  [{ certFile: 'c' }, /^--cert-file also requires --key-file$/],
+  [{ keyFile: 'k' }, /^--key-file also requires --cert-file$/],
   [
     { trustedCaFile: 'ca' },
-    /^--trusted-ca-file enables TLS, which needs --cert-file and --key-file$/,
+    /^--trusted-ca-file enables TLS, which requires --cert-file and --key-file$/,
   ],
   [{ clientCertAuth: true }, /^--client-cert-auth enables TLS/],
-  [{ ...pair, clientCertAuth: true }, /^--client-cert-auth needs --trusted-ca-file/],
-  [{ ...pair, clientCertAllowedCn: 'a' }, /^--client-cert-allowed-cn needs --trusted-ca-file/],
-  [{ ...pair, clientCrlFile: 'a' }, /^--client-crl-file needs --trusted-ca-file/],
+  [{ ...pair, clientCertAuth: true }, /^--client-cert-auth requires --trusted-ca-file/],
+  [{ ...pair, clientCertAllowedCn: 'a' }, /^--client-cert-allowed-cn requires --trusted-ca-file/],
+  [{ ...pair, clientCrlFile: 'a' }, /^--client-crl-file requires --trusted-ca-file/],
   [
     { ...peer, peerCertAllowedCn: 'a', peerCertAllowedHostname: 'b' },
-    /^--peer-cert-allowed-cn and --peer-cert-allowed-hostname exclude each other/,
+    /^--peer-cert-allowed-cn and --peer-cert-allowed-hostname are mutually exclusive/,
   ],
-  [{ peerCertFile: 'c', peerKeyFile: 'k' }, /^--peer-cert-file needs --peer-trusted-ca-file/],
+  [{ peerCertFile: 'c', peerKeyFile: 'k' }, /^--peer-cert-file requires --peer-trusted-ca-file/],
   [{ ...pair, tlsMinVersion: 'TLS1.1' }, /^--tls-min-version must be TLS1\.2 or TLS1\.3/],
   [
     { ...pair, tlsMinVersion: 'TLS1.3', tlsMaxVersion: 'TLS1.2' },
-    /no TLS version is in this range$/,
+    /must not be higher than --tls-max-version \(TLS1\.2\)$/,
   ],
   [{ ...pair, clientCertAuth: 'maybe' }, /^--client-cert-auth must be true or false/],
-  [{ ...pair, cipherSuites: 'TLS_RSA_WITH_RC4_128_SHA' }, /^--cipher-suites has "TLS_RSA_WITH_RC4/],
+  [
+    { ...pair, cipherSuites: 'TLS_RSA_WITH_RC4_128_SHA' },
+    /^--cipher-suites includes "TLS_RSA_WITH_RC4/,
+  ],
 ] as const) {
   test(`${JSON.stringify(raw)} is refused and explained`, () => {
     const [first = '', ...more] = problemsOf(raw);
@@ -97,7 +100,7 @@ test("an authority verifies certificates, also if templates contain etcd's defau
   const config = resolveConfig({ ...both, clientCertAuth: 'False', peerClientCertAuth: '0' });
   assert.deepEqual([config.clientTls?.caFile, config.peerTls?.caFile], ['ca.pem', 'ca.pem']);
   const [client = '', member = '', ...more] = config.warnings;
-  assert.match(client, /^--client-cert-auth is false, but .* clients need a certificate/);
+  assert.match(client, /^--client-cert-auth is false, but client certificates are still required/);
   assert.match(member, /^--peer-client-cert-auth is false, but members always verify each other/);
   assert.deepEqual(more, []);
 });
@@ -127,7 +130,7 @@ test('an empty list of allowed names is refused, because it would allow every ce
   }
   assert.match(
     problemsOf({ ...both, peerCertAllowedCn: '' }).join(),
-    /^--peer-cert-allowed-cn must have at least one name: otherwise every certificate of the authority/,
+    /^--peer-cert-allowed-cn must list at least one name; otherwise any certificate signed by the CA/,
   );
   const blank = await rawFromYaml('peer-cert-allowed-cn:\n', 'member.yaml');
   assert.throws(() => resolveConfig({ ...both, ...blank }), /--peer-cert-allowed-cn/);
@@ -135,7 +138,7 @@ test('an empty list of allowed names is refused, because it would allow every ce
 
 test('a member with TLS for clients warns if other hosts reach its peer port without TLS', () => {
   const open = { ...pair, listen: '10.0.0.1:2379', peerListen: '10.0.0.1:2380' };
-  assert.match(resolveConfig(open).warnings.join(), /the peer port 10.0.0.1:2380 has no TLS/);
+  assert.match(resolveConfig(open).warnings.join(), /the peer port 10.0.0.1:2380 does not use TLS/);
   for (const safe of [peer, { peerListen: '127.0.0.1:2380' }]) {
     assert.deepEqual(resolveConfig({ ...open, ...safe }).warnings, []);
   }

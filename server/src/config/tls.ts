@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { list, text, yesOrNo } from './setting-kinds.ts';
 
-/** The TLS settings of a port; see `TlsIdentityOptions`. */
+/** The TLS settings for one port. */
 export interface TlsSettings {
   readonly certFile: string;
   readonly keyFile: string;
@@ -13,7 +13,7 @@ export interface TlsSettings {
     | undefined;
   readonly minVersion: 'TLSv1.2' | 'TLSv1.3';
   readonly maxVersion: 'TLSv1.2' | 'TLSv1.3';
-  /** Allowed ciphers in OpenSSL's format; undefined for those of Node. */
+  /** Allowed ciphers in OpenSSL format; undefined uses Node's defaults. */
   readonly ciphers?: string | undefined;
 }
 
@@ -32,7 +32,7 @@ const version = z.enum(versions, `must be ${versions.join(' or ')}`);
  */
 const allowedNames = list.refine(
   (names) => names.length > 0,
-  'must have at least one name: otherwise every certificate of the authority is accepted',
+  'must list at least one name; otherwise any certificate signed by the CA is accepted',
 );
 
 export const tlsSchema = {
@@ -77,7 +77,7 @@ export function tlsConfig(given: Given, found: Found): TlsConfig {
   const { tlsMinVersion = 'TLS1.2', tlsMaxVersion = 'TLS1.3' } = given;
   if (tlsMinVersion > tlsMaxVersion) {
     problems.push(
-      `${nameOf('tlsMinVersion')} is ${tlsMinVersion} and ${nameOf('tlsMaxVersion')} ${tlsMaxVersion}: no TLS version is in this range`,
+      `${nameOf('tlsMinVersion')} (${tlsMinVersion}) must not be higher than ${nameOf('tlsMaxVersion')} (${tlsMaxVersion})`,
     );
   }
   const clientTls = portTls(given, clientKeys, found);
@@ -86,12 +86,12 @@ export function tlsConfig(given: Given, found: Found): TlsConfig {
   if (certFile !== undefined && keyFile !== undefined) {
     if (clientCertAuth === true && trustedCaFile === undefined) {
       problems.push(
-        `${nameOf('clientCertAuth')} needs ${nameOf('trustedCaFile')}: the CA certificates that verify clients`,
+        `${nameOf('clientCertAuth')} requires ${nameOf('trustedCaFile')}, the CA certificates used to verify clients`,
       );
     }
     if (clientCertAuth === false && trustedCaFile !== undefined) {
       warnings.push(
-        `${nameOf('clientCertAuth')} is false, but as in etcd, clients need a certificate because of ${nameOf('trustedCaFile')}`,
+        `${nameOf('clientCertAuth')} is false, but client certificates are still required because ${nameOf('trustedCaFile')} is set (as in etcd)`,
       );
     }
   }
@@ -105,16 +105,18 @@ function checkPeers(
 ): void {
   const authority = nameOf('peerTrustedCaFile');
   if (peerTrustedCaFile === undefined) {
-    problems.push(`${nameOf('peerCertFile')} needs ${authority}: members verify each other`);
+    problems.push(
+      `${nameOf('peerCertFile')} requires ${authority} so that members can verify each other`,
+    );
   } else if (peerTrustedCaFile !== null) {
     if (peerClientCertAuth !== false) return;
     warnings.push(`${nameOf('peerClientCertAuth')} is false, but members always verify each other`);
   } else if (peerClientCertAuth === true) {
-    problems.push(`${nameOf('peerClientCertAuth')} needs ${authority}`);
+    problems.push(`${nameOf('peerClientCertAuth')} requires ${authority}`);
   } else {
     warnings.push(
-      'members encrypt their connections, but do not verify each other, so everyone who can reach a peer port can act ' +
-        `as a member: use ${nameOf('peerCertFile')} and ${authority}`,
+      'peer connections are encrypted but not authenticated, so anyone who can reach ' +
+        `a peer port can act as a member; set ${nameOf('peerCertFile')} and ${authority}`,
     );
   }
 }
@@ -163,10 +165,10 @@ function portTls(
     const others = [keys.key, keys.ca, keys.crl, keys.cn, keys.hostname, keys.auth] as const;
     const other = others.find((key) => given[key] !== undefined && given[key] !== false);
     // Report one problem per port, and a missing file first.
-    if (given[has] !== undefined) problems.push(`${nameOf(has)} needs ${nameOf(lacks)} as well`);
+    if (given[has] !== undefined) problems.push(`${nameOf(has)} also requires ${nameOf(lacks)}`);
     else if (other !== undefined) {
       problems.push(
-        `${nameOf(other)} enables TLS, which needs ${nameOf(keys.cert)} and ${nameOf(keys.key)}`,
+        `${nameOf(other)} enables TLS, which requires ${nameOf(keys.cert)} and ${nameOf(keys.key)}`,
       );
     }
     return undefined;
@@ -174,14 +176,12 @@ function portTls(
   for (const key of [keys.crl, keys.cn, keys.hostname] as const) {
     if (given[key] !== undefined && caFile === undefined) {
       problems.push(
-        `${nameOf(key)} needs ${nameOf(keys.ca)}: without it, clients send no certificate`,
+        `${nameOf(key)} requires ${nameOf(keys.ca)}; without it, clients are not asked for a certificate`,
       );
     }
   }
   if (cn !== undefined && hostname !== undefined) {
-    problems.push(
-      `${nameOf(keys.cn)} and ${nameOf(keys.hostname)} exclude each other: use one of them`,
-    );
+    problems.push(`${nameOf(keys.cn)} and ${nameOf(keys.hostname)} are mutually exclusive`);
   }
   const names = cn ?? hostname;
   const kind = cn === undefined ? ('hostname' as const) : ('cn' as const);
@@ -238,7 +238,7 @@ function opensslCiphers(names: readonly string[]): {
   const unknown = names.find((name) => !tls13.includes(name) && tls12[name] === undefined);
   if (unknown !== undefined) {
     return {
-      problem: `has "${unknown}", which is unknown or no longer secure; use names such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`,
+      problem: `includes "${unknown}", which is unknown or no longer secure; use cipher suite names such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`,
     };
   }
   const newer = names.filter((name) => tls13.includes(name));

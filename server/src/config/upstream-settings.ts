@@ -37,7 +37,7 @@ export const upstreamSchema = {
         'must be a list of URLs, for example https://etcd-1:2379,https://etcd-2:2379',
       ),
     )
-    .refine((given) => given.length > 0, 'must name at least one member of the etcd cluster')
+    .refine((given) => given.length > 0, 'must list at least one etcd endpoint')
     .optional(),
   upstreamCertFile: text.optional(),
   upstreamKeyFile: text.optional(),

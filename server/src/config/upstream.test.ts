@@ -14,7 +14,7 @@ function problemsOf(raw: RawConfig): readonly string[] {
   return assert.fail('it was accepted');
 }
 
-test('a gateway needs only its upstream cluster', () => {
+test('a gateway requires only its upstream cluster', () => {
   assert.deepEqual(resolveGatewayConfig({ upstream }), {
     name: 'default',
     listen: '127.0.0.1:2379',
@@ -51,21 +51,21 @@ test('an upstream is a URL, host:port or DNS name, and counts once', () => {
 
 test('an invalid upstream is refused with a valid example', () => {
   for (const [bad, expected] of [
-    ['', /--upstream must name at least one member/],
+    ['', /--upstream must list at least one etcd endpoint/],
     ['http://a:1;http://b:1', /--upstream is http:.*; separate endpoints with commas/],
     ['a:1 b:1', /--upstream is a:1 b:1; separate endpoints with commas/],
-    ['unix://a:1', /--upstream is unix:\/\/a:1; the only valid URLs are/],
-    ['https://a:1/v3', /which has a path; use https:\/\/a:1/],
+    ['unix://a:1', /--upstream is unix:\/\/a:1; a URL must be in the form/],
+    ['https://a:1/v3', /which includes a path; use https:\/\/a:1/],
     ['user@a:1', /--upstream is user@a:1; use host:port or a URL, for example https/],
-    ['::1', /is an IPv6 address without brackets/],
-    ['a:70000', /has a port above 65535/],
+    ['::1', /is an IPv6 address and must be enclosed in brackets/],
+    ['a:70000', /has a port number greater than 65535/],
     [7, /--upstream must be a list of URLs/],
   ] as const) {
     const [problem = '', ...more] = problemsOf({ upstream: bad });
     assert.match(problem, expected);
     assert.deepEqual(more, []);
   }
-  assert.match(problemsOf({}).join(), /^a gateway needs --upstream$/);
+  assert.match(problemsOf({}).join(), /^a gateway requires --upstream$/);
 });
 
 test('the files for the upstream cluster select TLS, also without a scheme', () => {
@@ -74,9 +74,9 @@ test('the files for the upstream cluster select TLS, also without a scheme', () 
   assert.deepEqual(config.upstream, ['https://etcd-1:2379', 'https://etcd-2:2379']);
   assert.deepEqual(config.upstreamTls, { certFile: 'c', keyFile: 'k', caFile: 'a' });
   const plain = problemsOf({ upstream: 'http://a:1', upstreamTrustedCaFile: 'a' });
-  assert.match(plain.join(), /^http:\/\/a:1 in --upstream is plaintext.*write https:\/\/a:1/);
+  assert.match(plain.join(), /^http:\/\/a:1 in --upstream is a plaintext URL.*use https:\/\/a:1/);
   const half = problemsOf({ upstream, upstreamKeyFile: 'k' });
-  assert.deepEqual(half, ['--upstream-key-file needs --upstream-cert-file as well']);
+  assert.deepEqual(half, ['--upstream-key-file also requires --upstream-cert-file']);
 });
 
 test('settings of members are refused on the command line, and ignored in variables and files', () => {
@@ -89,7 +89,7 @@ test('settings of members are refused on the command line, and ignored in variab
     sourceOf: (key) => (key === 'dataDir' ? 'image' : 'variable'),
   });
   assert.equal(warnings.length, 1);
-  assert.match(warnings.join(), /^--initial-cluster, --quota-bytes: no effect/);
+  assert.match(warnings.join(), /^ignoring --initial-cluster, --quota-bytes because/);
 });
 
 test('all problems with the settings of a gateway are reported at once', () => {
@@ -104,11 +104,11 @@ test('a gateway cannot be its own upstream', () => {
     { listen: 'h:1', alsoListen: '127.0.0.1:2379' },
   ]) {
     const problems = problemsOf({ ...own, upstream: 'http://127.0.0.1:2379' });
-    assert.match(problems.join(), /where the gateway itself would listen: choose another port/);
+    assert.match(problems.join(), /the gateway's own listen address; choose another port/);
   }
   resolveGatewayConfig({ listen: '127.0.0.1:2479', upstream: '127.0.0.1:2379' });
 });
 
 test('a member has no upstream', () => {
-  assert.throws(() => resolveConfig({ upstream }), /--upstream is a setting of a gateway/);
+  assert.throws(() => resolveConfig({ upstream }), /--upstream applies only to gateways/);
 });

@@ -80,18 +80,16 @@ export function resolveGatewayConfig(
     refused.length === 0
       ? []
       : [
-          `${refused.join(', ')} cannot be combined with ${nameOf('upstream')}: a gateway is no member and stores nothing`,
+          `${refused.join(', ')} cannot be combined with ${nameOf('upstream')}: a gateway is not a cluster member and stores no data`,
         ];
   const warnings =
-    ignored.length === 0
-      ? []
-      : [`${ignored.join(', ')}: no effect, because a gateway stores nothing`];
+    ignored.length === 0 ? [] : [`ignoring ${ignored.join(', ')} because a gateway stores no data`];
   const found: Found = { problems, warnings, nameOf };
   const own: RawConfig = Object.fromEntries([...gatewayKeys].map((key) => [key, raw[key]]));
   const given = parsedWith(own, found);
   const advertise = reachable(given.advertise ?? given.listen);
   const wildcard = wildcardProblem('advertise', given, nameOf);
-  if (wildcard !== undefined) warnings.push(`${wildcard}; until then it is ${advertise}`);
+  if (wildcard !== undefined) warnings.push(`${wildcard} (using ${advertise} for now)`);
   const { clientTls } = tlsConfig(given, found);
   problems.push(...schemeProblems(own, nameOf));
   const upstream = upstreamOf(given, found);
@@ -134,13 +132,13 @@ function upstreamOf(
 ): Pick<GatewayConfig, 'upstream' | 'upstreamTls'> {
   const { upstream = [], upstreamCertFile: certFile, upstreamKeyFile: keyFile } = given;
   const caFile = given.upstreamTrustedCaFile;
-  if (upstream.length === 0) problems.push(`a gateway needs ${nameOf('upstream')}`);
+  if (upstream.length === 0) problems.push(`a gateway requires ${nameOf('upstream')}`);
   const [has, lacks] =
     certFile === undefined
       ? (['upstreamKeyFile', 'upstreamCertFile'] as const)
       : (['upstreamCertFile', 'upstreamKeyFile'] as const);
   if ((certFile === undefined) !== (keyFile === undefined)) {
-    problems.push(`${nameOf(has)} needs ${nameOf(lacks)} as well`);
+    problems.push(`${nameOf(has)} also requires ${nameOf(lacks)}`);
   }
   const file = tlsFileKeys.find((key) => given[key] !== undefined);
   const scheme = file === undefined ? 'http' : 'https';
@@ -149,8 +147,8 @@ function upstreamOf(
   ];
   for (const url of urls.filter((one) => file !== undefined && one.startsWith('http:'))) {
     problems.push(
-      `${url} in ${nameOf('upstream')} is plaintext, and ${nameOf(file ?? 'upstream')} is for TLS: ` +
-        `write ${url.replace('http:', 'https:')}, or omit ${nameOf(file ?? 'upstream')}`,
+      `${url} in ${nameOf('upstream')} is a plaintext URL, but ${nameOf(file ?? 'upstream')} ` +
+        `requires TLS; use ${url.replace('http:', 'https:')}, or remove ${nameOf(file ?? 'upstream')}`,
     );
   }
   const isTls = urls.some((url) => url.startsWith('https:'));
@@ -172,7 +170,7 @@ function refuseLoop(
     });
     if (own === undefined) continue;
     problems.push(
-      `${nameOf('upstream')} has ${url}, where the gateway itself would listen: choose another port with ${nameOf('listen')}`,
+      `${nameOf('upstream')} includes ${url}, which is the gateway's own listen address; choose another port with ${nameOf('listen')}`,
     );
   }
 }

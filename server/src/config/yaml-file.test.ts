@@ -72,7 +72,7 @@ test('files of Windows are read: byte order mark, UTF-16 and any line ends', asy
   for (const bytes of [Buffer.from(text), little, big]) {
     assert.deepEqual((await readYaml(bytes, where)).etcd, { name: 'a', 'data-dir': '/x' });
   }
-  await assert.rejects(readYaml(Buffer.from([0x61, 0xff]), where), /it is not UTF-8 text/);
+  await assert.rejects(readYaml(Buffer.from([0x61, 0xff]), where), /it is not valid UTF-8/);
 });
 
 test('an unknown name is refused with the most similar setting', async () => {
@@ -82,16 +82,19 @@ test('an unknown name is refused with the most similar setting', async () => {
   });
   await assert.rejects(
     rawFromYaml('colour: red\n', where),
-    /"colour"; "lockstep help serve" lists/,
+    /"colour"; run "lockstep help serve" to list/,
   );
   await assert.rejects(rawFromYaml('peer-transport-security: x\n', where), /there is no setting/);
 });
 
 test('a file that is not a map of settings is refused', async () => {
   await assert.rejects(rawFromYaml('- a\n', where), /must be a map/);
-  await assert.rejects(rawFromYaml('a: [', where), /it is not YAML/);
-  await assert.rejects(rawFromYaml('name: a\n---\nname: b\n', where), /it has several documents/);
-  await assert.rejects(rawFromYaml('cors: {a: b}\n', where), /cors must be text/);
+  await assert.rejects(rawFromYaml('a: [', where), /it is not valid YAML/);
+  await assert.rejects(
+    rawFromYaml('name: a\n---\nname: b\n', where),
+    /it contains multiple YAML documents/,
+  );
+  await assert.rejects(rawFromYaml('cors: {a: b}\n', where), /cors must be a string/);
 });
 
 test('an invalid value in a file is reported with its name and the file', async () => {
@@ -99,6 +102,6 @@ test('an invalid value in a file is reported with its name and the file', async 
   const { raw, nameOf } = mergeSources({}, {}, own, { given, where });
   assert.throws(
     () => resolveConfig(raw, undefined, nameOf),
-    /- name in member\.yaml must be letters.*\n.*- listen in member\.yaml is not host:port/,
+    /- name in member\.yaml must be at most 64 letters.*\n.*- listen in member\.yaml must be in the form host:port/,
   );
 });

@@ -37,7 +37,7 @@ export async function readYaml(source: string | Uint8Array, where: string): Prom
   if (document === null || document === undefined) return { raw: {}, etcd: {} };
   if (!isObject(document)) {
     throw new ConfigError(
-      ['it must be a map of settings, such as "data-dir: /var/lib/lockstep"'],
+      ['it must be a mapping of settings, such as "data-dir: /var/lib/lockstep"'],
       where,
     );
   }
@@ -54,7 +54,7 @@ export async function readYaml(source: string | Uint8Array, where: string): Prom
       if (key !== undefined && name.includes('-cert-allowed-')) raw[key] = '';
     } else if (key !== undefined && !(isText && etcdReaders.has(name))) raw[key] = value;
     else if (isText || Array.isArray(value)) etcd[name] = String(value);
-    else problems.push(`${name} must be text`);
+    else problems.push(`${name} must be a string`);
   }
   if (problems.length > 0) throw new ConfigError(problems, where);
   return { raw, etcd };
@@ -73,11 +73,16 @@ async function parse(source: string, where: string): Promise<unknown> {
     });
   } catch (error) {
     if (error instanceof Error && 'code' in error && error.code === 'MULTIPLE_DOCS') {
-      throw new ConfigError(['it has several documents, separated by "---": keep one'], where);
+      throw new ConfigError(
+        ['it contains multiple YAML documents separated by "---"; only one is allowed'],
+        where,
+      );
     }
     const reason = messageOf(error);
-    const hint = source.includes('\u00a0') ? ', where a no-break space (U+00A0) is no space' : '';
-    throw new ConfigError([`it is not YAML${hint}: ${reason.trimEnd()}`], where);
+    const hint = source.includes('\u00a0')
+      ? ' (it contains a non-breaking space, U+00A0, which YAML does not treat as whitespace)'
+      : '';
+    throw new ConfigError([`it is not valid YAML${hint}: ${reason.trimEnd()}`], where);
   }
 }
 
@@ -88,7 +93,7 @@ function decoded(bytes: Uint8Array, where: string): string {
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch {
-    throw new ConfigError([`it is not ${encoding.toUpperCase()} text`], where);
+    throw new ConfigError([`it is not valid ${encoding.toUpperCase()}`], where);
   }
 }
 
@@ -100,6 +105,9 @@ function withoutGroup([name, value]: [string, unknown]): [string, unknown][] {
 
 function unknown(name: string, own: Iterable<string>): string {
   const near = nearest(name, [...own, ...etcdReaders.keys()]);
-  const hint = near === undefined ? '"lockstep help serve" lists them' : `did you mean "${near}"?`;
+  const hint =
+    near === undefined
+      ? 'run "lockstep help serve" to list all settings'
+      : `did you mean "${near}"?`;
   return `there is no setting "${name}"; ${hint}`;
 }

@@ -44,7 +44,7 @@ export class MachineRestorer {
     const reader = new Reader(chunk);
     const section = reader.u8();
     if ((section === sections.header) !== (this.#header === undefined)) {
-      throw new DecodeError('a snapshot must have exactly one header, at its start');
+      throw new DecodeError('a snapshot must start with a header and contain only one');
     }
     const { store, archive, leases, clusterVersion: version } = this.#machine;
     switch (section) {

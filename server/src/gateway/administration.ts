@@ -61,7 +61,7 @@ export const administration: EtcdHandlers<EtcdUser, PlainInEtcd | ClusterMethod 
   },
   'cluster.memberReplace': async () => {
     const sentence =
-      'etcd cannot replace a member in one change: add the new member, then remove the old one';
+      'etcd cannot replace a member in a single step; add the new member, then remove the old one';
     throw new TableError('unsupported', sentence);
   },
   'maintenance.alarms': alarms,
@@ -97,10 +97,13 @@ export const administration: EtcdHandlers<EtcdUser, PlainInEtcd | ClusterMethod 
     return { ...reply, hashRevision };
   },
   'maintenance.confirmSnapshot': () =>
-    Promise.reject(new TableError('unsupported', 'an etcd does not count backups')),
+    Promise.reject(new TableError('unsupported', 'etcd does not track backups')),
   'maintenance.erase': () =>
     Promise.reject(
-      new TableError('unsupported', 'an etcd cannot erase single keys: compact and defragment it'),
+      new TableError(
+        'unsupported',
+        'etcd cannot erase individual keys; compact and defragment the cluster instead',
+      ),
     ),
 };
 

@@ -134,7 +134,7 @@ export class UpstreamAuthentication implements Authenticator {
     if (this.#running >= runningMax) {
       throw new TableError(
         'too_many_requests',
-        `etcdserver: too many requests; ${runningMax} logins are in progress; try again, or log in once and use the token`,
+        `etcdserver: too many requests; ${runningMax} logins are already in progress. Try again, or log in once and reuse the auth token`,
       );
     }
     this.#running++;

@@ -96,7 +96,11 @@ export class ClusterHistory {
       if (!this.#attempts.has(user)) this.#attempts.set(user, this.#compareUnread(user));
       await this.#attempts.get(user);
     }
-    if (this.#isReplaced) throw new TableError('no_leader', 'the cluster has a new history');
+    if (this.#isReplaced)
+      throw new TableError(
+        'no_leader',
+        'the upstream cluster was restored from a backup or has lost its data',
+      );
   }
 
   /**
@@ -112,7 +116,7 @@ export class ClusterHistory {
       if (error instanceof TableError && error.code === 'invalid_auth_token') return;
       throw new TableError(
         'timeout',
-        'the gateway cannot confirm that the cluster still has its history',
+        "the gateway cannot confirm that the upstream cluster's history is intact",
       );
     }
   }

@@ -111,8 +111,8 @@ test('a member is healthy only if it answers itself, at any of its URLs', async 
     [...connections.health.values()].map(({ fault }) => fault),
     [
       undefined,
-      `the member c does not answer at ${a} (another member answers there)`,
-      `the member d does not answer at ${foreign} (another cluster answers there)`,
+      `member c is not responding at ${a} (a different member responded at that address)`,
+      `member d is not responding at ${foreign} (a different cluster responded at that address)`,
     ],
   );
 });

@@ -324,7 +324,7 @@ export class UpstreamCluster implements Upstream {
     if (this.#foreignIds.get(endpoint) !== clusterId) this.#foreign(endpoint, clusterId);
     this.#foreignIds.set(endpoint, clusterId);
     if (this.#foreignIds.size === this.endpoints.length) this.#followSuccessor();
-    throw new GrpcError(grpcCodes.unavailable, `belongs to another cluster, ${clusterId}`);
+    throw new GrpcError(grpcCodes.unavailable, `belongs to a different cluster (${clusterId})`);
   }
 
   /**

@@ -44,7 +44,7 @@ export function tableErrorOf(error: unknown): TableError {
   if (error instanceof TableError) return error;
   if (!(error instanceof GrpcError)) return new TableError('internal', String(error));
   const { message, code: status } = error;
-  const sentence = `the upstream cluster does not answer: ${message}`;
+  const sentence = `the upstream cluster is not responding: ${message}`;
   if (error instanceof NotSentError) return new TableError('no_leader', sentence);
   if (error instanceof AnswerTooLargeError) return new TableError('answer_too_large');
   const code = codeOfText(message);

@@ -110,7 +110,7 @@ function decodeOperation(bytes: Buffer, revision: number): TxnOperationReply {
   const reader = new ProtoReader(bytes);
   const type = operationTypes[reader.next() - 1];
   const content = reader.bytes();
-  if (type === undefined) throw new RangeError('the response of an operation has an unknown type');
+  if (type === undefined) throw new RangeError('an operation returned an unknown response type');
   const { stamp, ...reply } =
     type === 'txn' ? decodeTxn(content, revision) : decodeReply(type, content);
   return { type, reply, revision: stamp.revision || revision } as TxnOperationReply;

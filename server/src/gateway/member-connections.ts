@@ -72,7 +72,7 @@ export class MemberConnections {
   /** Asks at all URLs of the member, because some may work only on its own host, such as 127.0.0.1. */
   async #healthOf(member: Member, clusterId: string | undefined): Promise<MemberHealth> {
     const { ID, name, clientURLs } = member;
-    if (clientURLs.length === 0) return { fault: `the member ${name} has not started yet` };
+    if (clientURLs.length === 0) return { fault: `member ${name} has not started yet` };
     try {
       const { url, status } = await Promise.any(
         clientURLs.map((one) => this.#statusAt(one, ID, clusterId)),
@@ -81,11 +81,11 @@ export class MemberConnections {
       const applied = Number(status.raftAppliedIndex);
       const known = applied === 0 ? {} : { appliedIndex: applied };
       if (status.leader !== '0') return known;
-      return { ...known, fault: `the member ${name} has no leader` };
+      return { ...known, fault: `member ${name} has no leader` };
     } catch (error) {
       const reasons: unknown[] = error instanceof AggregateError ? error.errors : [];
       const places = clientURLs.map((url, at) => `${url} (${messageOf(reasons[at])})`);
-      return { fault: `the member ${name} does not answer at ${places.join(' or ')}` };
+      return { fault: `member ${name} is not responding at ${places.join(' or ')}` };
     }
   }
 
@@ -101,8 +101,8 @@ export class MemberConnections {
       return { url, status };
     // Behind a load balancer, the next connection may reach the member.
     this.#drop(url);
-    const other = header.clusterId === clusterId ? 'another member' : 'another cluster';
-    throw new Error(`${other} answers there`);
+    const other = header.clusterId === clusterId ? 'a different member' : 'a different cluster';
+    throw new Error(`${other} responded at that address`);
   }
 
   #drop(url: string): void {

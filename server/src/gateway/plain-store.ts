@@ -110,11 +110,11 @@ export class PlainStore implements Pick<Store, 'run'>, EtcdUser {
       .catch((error: unknown) => {
         if (!(error instanceof TableError) || error.code !== 'answer_too_large') throw error;
         const cause =
-          'response does not fit in the heap of the gateway: raise --max-old-space-size in NODE_OPTIONS';
+          "response does not fit in the gateway's heap; raise --max-old-space-size in NODE_OPTIONS";
         const isRead = isReadOnly({ compares: [], success: [operation], failure: [] });
         throw isRead
           ? new TableError(error.code, `the ${cause}`)
-          : new TableError('reply_evicted', `the request has run, but its ${cause}`);
+          : new TableError('reply_evicted', `the request was executed, but its ${cause}`);
       });
     const reply = decodeReply(type, answer);
     this.#calls.note(reply.stamp);

@@ -63,7 +63,7 @@ export class ReadBatches {
       for (const [at, { resolve, reject }] of batch.entries()) {
         const result = results[at];
         if (result?.type === 'range') resolve({ stamp, ...result.reply });
-        else reject(new TableError('internal', 'the cluster returned no result of a read'));
+        else reject(new TableError('internal', 'the cluster returned no result for a read'));
       }
     } catch (error) {
       const isOutage = error instanceof TableError && error.kind.retryable;

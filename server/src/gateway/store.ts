@@ -228,7 +228,7 @@ export class UpstreamStore implements GatewayStore, UserStore {
     }
     if (format === undefined) {
       const sentence =
-        'an etcd cluster makes snapshots in its own format: run "etcdctl snapshot save" with the address of the gateway or of a member; "lockstep snapshot restore FILE" reads the file';
+        'etcd uses its own snapshot format. Run "etcdctl snapshot save" against the gateway or an etcd member; you can restore that file with "lockstep snapshot restore FILE"';
       throw new TableError('unsupported', sentence);
     }
     await this.rights?.requireUser();
@@ -327,7 +327,8 @@ export class UpstreamStore implements GatewayStore, UserStore {
       stateBytes: Number(status?.dbSize ?? 0n),
       liveBytes: Number(status?.dbSizeInUse ?? 0n),
       quotaBytes: Number(status?.dbSizeQuota ?? 0n),
-      errors: status === undefined ? ['no member of the upstream cluster answers'] : status.errors,
+      errors:
+        status === undefined ? ['cannot reach any member of the upstream cluster'] : status.errors,
       clusterVersion: 0,
       clusterVersions: { lowest: 0, highest: 0 },
     };

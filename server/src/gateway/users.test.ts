@@ -47,11 +47,11 @@ test('a user has a password or none, and the response has the revision of the cl
   ]);
   await assert.rejects(
     run('auth.userAdd', { name: 'ada', password: { password: 'x'.repeat(73) } }),
-    /has 73 bytes/,
+    /is 73 bytes/,
   );
   await assert.rejects(
     run('auth.userChangePassword', { name: 'ada', password: { password: 'x'.repeat(73) } }),
-    /has 73 bytes/,
+    /is 73 bytes/,
   );
   assert.equal(sent.length, 2);
 });
@@ -75,7 +75,10 @@ test('a new user with a password hash never has an empty password', async () => 
 test('a password hash is refused by a cluster that would ignore it', async () => {
   for (const version of ['3.4.23', '']) {
     const { sent, run } = administration({ version });
-    const refused = { code: 'cluster_too_old', message: /needs etcd 3\.5.*set a password instead/ };
+    const refused = {
+      code: 'cluster_too_old',
+      message: /requires etcd 3\.5.*set a password instead/,
+    };
     await assert.rejects(
       run('auth.userAdd', { name: 'ada', password: { passwordHash: hash } }),
       refused,

@@ -83,7 +83,7 @@ async function hashFor(etcd: EtcdUser, passwordHash: string): Promise<string> {
   if (!(major > 3 || (major === 3 && minor >= 5))) {
     throw new TableError(
       'cluster_too_old',
-      `a password hash needs etcd 3.5, and the version of the upstream cluster is ${version || 'unknown'}: set a password instead`,
+      `setting a password hash requires etcd 3.5 or later, but the upstream cluster version is ${version || 'unknown'}; set a password instead`,
     );
   }
   return Buffer.from(checked, 'latin1').toString('base64');

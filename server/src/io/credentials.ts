@@ -55,7 +55,7 @@ async function tokensOf({ authToken, simpleTtlMs }: SystemCredentialsOptions): P
   const [kind, ...pairs] = authToken.split(',').map((part) => part.trim());
   if (kind === 'simple') {
     if (pairs.length > 0)
-      throw new Error('simple takes no options; set its lifetime with --auth-token-ttl');
+      throw new Error('simple tokens take no options; set their lifetime with --auth-token-ttl');
     return new SimpleTokens(simpleTtlMs);
   }
   if (kind !== 'jwt') {
@@ -66,12 +66,14 @@ async function tokensOf({ authToken, simpleTtlMs }: SystemCredentialsOptions): P
     const at = pair.indexOf('=');
     const name = pair.slice(0, Math.max(0, at));
     if (at < 1 || !jwtOptions.includes(name) || given.has(name)) {
-      throw new Error(`jwt takes ${jwtOptions.join('=, ')}=, each once; got "${pair}"`);
+      throw new Error(
+        `jwt accepts the options ${jwtOptions.join('=, ')}=, each at most once; got "${pair}"`,
+      );
     }
     given.set(name, pair.slice(at + 1));
   }
   const signMethod = given.get('sign-method');
-  if (signMethod === undefined) throw new Error('jwt needs sign-method=, for example RS256');
+  if (signMethod === undefined) throw new Error('jwt requires sign-method=, for example RS256');
   return new JwtTokens({
     signMethod,
     publicKey: await keyFile('pub-key', given.get('pub-key')),
@@ -86,7 +88,7 @@ async function keyFile(name: string, path: string | undefined): Promise<string |
     return await readFile(path, 'utf8');
   } catch (error) {
     const reason = messageOf(error);
-    throw new Error(`cannot read the file of ${name}: ${reason}`);
+    throw new Error(`cannot read the ${name} file: ${reason}`);
   }
 }
 
@@ -94,7 +96,7 @@ function ttlMsOf(text: string): number {
   const ms = parseDuration(text) ?? 0;
   if (ms < 1_000) {
     throw new Error(
-      `ttl must be a duration of at least a second, such as 10m or 1h30m; got "${text}"`,
+      `ttl must be a duration of at least one second, such as 10m or 1h30m; got "${text}"`,
     );
   }
   return ms;

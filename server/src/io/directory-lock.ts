@@ -40,7 +40,7 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
     if (codeOf(error) !== 'EADDRINUSE') throw error;
     throw new Error(
       `${root} is in use by another member${ownerOf(root)}. Stop that member, or start ` +
-        'this one with another --data-dir.',
+        'this one with a different --data-dir.',
     );
   }
   try {

@@ -63,12 +63,16 @@ export class JwtTokens implements Tokens {
     this.#secret = privateKey ?? '';
     if (scheme.kind === 'hmac') {
       if (this.#secret === '') {
-        throw new Error(`${signMethod} needs a secret: set priv-key= to its file`);
+        throw new Error(
+          `${signMethod} requires a secret; set priv-key= to the file that contains it`,
+        );
       }
       return;
     }
     if (privateKey === undefined && publicKey === undefined) {
-      throw new Error(`${signMethod} needs pub-key= to verify tokens, and priv-key= to issue them`);
+      throw new Error(
+        `${signMethod} requires pub-key= to verify tokens and priv-key= to issue them`,
+      );
     }
     this.#private =
       privateKey === undefined
@@ -79,7 +83,7 @@ export class JwtTokens implements Tokens {
         ? this.#private && createPublicKey(this.#private)
         : keyOf('pub-key', () => createPublicKey(publicKey), signMethod, scheme);
     if (this.#private !== undefined && !this.#verify('test', this.#sign('test'))) {
-      throw new Error('pub-key does not match priv-key: the member would refuse its own tokens');
+      throw new Error('pub-key does not match priv-key, so the member would reject its own tokens');
     }
   }
 
@@ -146,7 +150,7 @@ function keyOf(option: string, read: () => KeyObject, method: string, scheme: Sc
   try {
     key = read();
   } catch (error) {
-    throw new Error(`${option} is not a key in PEM: ${messageOf(error)}`);
+    throw new Error(`${option} is not a valid PEM key: ${messageOf(error)}`);
   }
   const curve = key.asymmetricKeyDetails?.namedCurve;
   const fits =

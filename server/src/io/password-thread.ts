@@ -56,7 +56,7 @@ export class PasswordThread {
   async close(): Promise<void> {
     const worker = this.#worker;
     this.#worker = undefined;
-    this.#fail(new Error('the member is stopping'));
+    this.#fail(new Error('the member is shutting down'));
     await worker?.terminate();
   }
 
@@ -86,7 +86,7 @@ export class PasswordThread {
       this.#fail(error);
     };
     worker.on('error', (error) => ended(error instanceof Error ? error : new Error(String(error))));
-    worker.on('exit', () => ended(new Error('the worker thread for passwords has exited')));
+    worker.on('exit', () => ended(new Error('the password hashing thread has exited')));
     return worker;
   }
 

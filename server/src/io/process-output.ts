@@ -46,7 +46,7 @@ export class ProcessOutput {
     this.#reportLost = reportLost;
     const bytes = Buffer.from(text);
     if (this.#waitingBytes + bytes.length > waitingBytesMax) {
-      return this.#drop(bytes, 'nothing reads them');
+      return this.#drop(bytes, 'the output is not being read');
     }
     this.#waiting.push(bytes);
     this.#waitingBytes += bytes.length;
@@ -98,7 +98,10 @@ export class ProcessOutput {
     this.#lost = { count: this.#lost.count + lines.length, reason };
     this.#isReported = false;
     if (!isFirst || this.#standardFd === 2) return;
-    standardError.write(`lockstep: lines of standard output are lost: ${reason}\n`, () => {});
+    standardError.write(
+      `lockstep: dropping lines written to standard output: ${reason}\n`,
+      () => {},
+    );
   }
 
   #fd(): number {

@@ -12,12 +12,12 @@ const ownerOnly = { directory: 0o700, file: 0o600 } as const;
 const advice: Readonly<Record<string, string>> = {
   EROFS: 'the file system is read-only; remount it or choose another directory',
   EACCES:
-    'this user has no permission; give it to the user of the member with "chown -R", or choose another directory',
+    'permission denied; use "chown -R" to make the user that runs the member its owner, or choose another directory',
   EPERM:
-    'this user has no permission; give it to the user of the member with "chown -R", or choose another directory',
-  ENOTDIR: 'it, or something above it, is a file and not a directory; choose another path',
-  EEXIST: 'it is a file and not a directory; choose another path',
-  ENOSPC: 'the disk is full; free some space or choose another directory',
+    'permission denied; use "chown -R" to make the user that runs the member its owner, or choose another directory',
+  ENOTDIR: 'the path or one of its parents is a file, not a directory; choose another path',
+  EEXIST: 'the path is a file, not a directory; choose another path',
+  ENOSPC: 'the disk is full; free up some space or choose another directory',
 };
 
 /** Files in a directory, which is created if it does not exist. */
@@ -36,10 +36,9 @@ export class SystemDisk implements Disk {
       else prepareDirectory(this.location);
     } catch (error) {
       const why = advice[codeOf(error)] ?? messageOf(error);
-      throw new Error(
-        `the data directory ${this.location} cannot be used (${codeOf(error)}): ${why}`,
-        { cause: error },
-      );
+      throw new Error(`cannot use the data directory ${this.location} (${codeOf(error)}): ${why}`, {
+        cause: error,
+      });
     }
   }
 
@@ -138,7 +137,7 @@ export class SystemDisk implements Disk {
 
   #path(name: string): string {
     if (path.basename(name) !== name || name === '.' || name === '..') {
-      throw new Error(`"${name}" is not the name of a file in the data directory`);
+      throw new Error(`"${name}" is not a valid file name in the data directory`);
     }
     return path.join(this.location, name);
   }
@@ -148,11 +147,10 @@ export class SystemDisk implements Disk {
 export function directoryFailed(disk: Disk): (error: unknown) => never {
   return (error) => {
     if (!(error instanceof Error) || !('syscall' in error)) throw error;
-    const next = advice[codeOf(error)] ?? 'check its disk, or choose another directory';
-    throw new Error(
-      `the data directory ${disk.location} cannot be used (${error.message}): ${next}`,
-      { cause: error },
-    );
+    const next = advice[codeOf(error)] ?? 'check the disk, or choose another directory';
+    throw new Error(`cannot use the data directory ${disk.location} (${error.message}): ${next}`, {
+      cause: error,
+    });
   };
 }
 

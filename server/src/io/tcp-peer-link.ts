@@ -21,7 +21,7 @@ const receivedBytesPerTurn = 512 * 1024;
 const firstFrameBytesMax = 64 * 1024;
 
 const closedByOther = 'closed by the other member';
-const closedUnanswered = `${closedByOther} without an answer: it is starting, or only one of the two uses TLS between members`;
+const closedUnanswered = `${closedByOther} without a response: either it is still starting, or only one side has peer TLS enabled`;
 
 /** A TCP connection to another member. Every frame has a checksum. */
 export class TcpPeerLink implements PeerLink {
@@ -66,7 +66,7 @@ export class TcpPeerLink implements PeerLink {
     socket.on('error', (error) => this.fail(connectionFailure(error)));
     socket.on('end', () => this.fail(this.#wasAnswered ? closedByOther : closedUnanswered));
     socket.on('close', () => this.fail('closed'));
-    const waitsFor = this.#options.side === 'dialed' ? 'no connection' : 'no frame';
+    const waitsFor = this.#options.side === 'dialed' ? 'could not connect' : 'no data received';
     this.#timeout = setTimeout(
       () => this.fail(`${waitsFor} within ${this.#options.silenceMsMax} ms`),
       this.#options.silenceMsMax,
@@ -139,7 +139,7 @@ export class TcpPeerLink implements PeerLink {
     const max = this.#frameBytesMax;
     if (length > max && looksLikeTls(bytes)) {
       this.fail(
-        'the other member uses TLS for peer connections, and this member does not: use the same setting on all members',
+        'the other member has peer TLS enabled but this member does not; use the same setting on all members',
       );
       return;
     }
@@ -153,7 +153,7 @@ export class TcpPeerLink implements PeerLink {
 
   #readFrame(frame: Uint8Array, crc: number): void {
     if (crc32c(frame) !== crc) {
-      this.fail('a received frame has a wrong checksum');
+      this.fail('received a frame with an invalid checksum');
       return;
     }
     if (this.#options.side === 'accepted') clearTimeout(this.#timeout);
@@ -189,7 +189,7 @@ function connectionFailure(error: NodeJS.ErrnoException): string {
       return 'connection refused (ECONNREFUSED)';
     case 'ENOTFOUND':
     case 'EAI_AGAIN':
-      return `the host name does not resolve (${error.code})`;
+      return `cannot resolve the host name (${error.code})`;
     default:
       return handshakeFailure(error) || `${error.code}`;
   }

@@ -70,9 +70,8 @@ export class TcpPeerNetwork implements PeerNetwork {
     const socket = isDialed && identity ? dialTls(target, identity) : new net.Socket();
     const link = this.#link(socket, address, 'dialed');
     link.start(handler);
-    if (this.#closed) link.fail('this member is closing');
-    else if (target === undefined)
-      link.fail(`"${address}" is not an address of the form host:port`);
+    if (this.#closed) link.fail('this member is shutting down');
+    else if (target === undefined) link.fail(`"${address}" is not a valid host:port address`);
     else if (identity === undefined) socket.connect(target);
     return link;
   }
@@ -143,7 +142,7 @@ export class TcpPeerNetwork implements PeerNetwork {
   #refused({ remoteAddress }: net.Socket, reason: string): void {
     // `remoteAddress` is undefined once the connection is closed.
     const from = remoteAddress === undefined ? '' : ` from ${remoteAddress}`;
-    this.#options.refused?.(`refused a member${from}: ${reason}`);
+    this.#options.refused?.(`rejected a peer connection${from}: ${reason}`);
   }
 
   #take(socket: net.Socket): void {

@@ -142,8 +142,8 @@ function withClusterWarning(
   // A single member is the default without --initial-cluster, and its address may have changed since.
   if (members.length === 1) return recovered;
   const warning =
-    `${disk.location} belongs to a cluster that was created with another --initial-cluster: this list has no ` +
-    'effect, and "lockstep member" shows and changes the members';
+    `ignoring --initial-cluster because ${disk.location} belongs to a cluster that was ` +
+    'created with a different list; use "lockstep member" to view or change the membership';
   return { ...recovered, warnings: [warning, ...recovered.warnings] };
 }
 
@@ -306,16 +306,18 @@ function checkVersion({ hardState, entries }: RecoveredLog, build: Build): void 
 
 function noSnapshot(disk: Disk): IncompleteDataError {
   return new IncompleteDataError(
-    `${disk.location} has no snapshot, and its log cannot be applied without one.`,
+    `${disk.location} does not contain a snapshot, and its log cannot be replayed without one.`,
   );
 }
 
 function warningsOf(files: SnapshotFiles, log: RecoveredLog): string[] {
-  const warnings = files.damaged.map(({ message }) => `${message} An older snapshot was used.`);
+  const warnings = files.damaged.map(
+    ({ message }) => `${message} Recovered from an older snapshot instead.`,
+  );
   if (log.cut === undefined) return warnings;
   const { file, offset, bytes } = log.cut;
   return [
     ...warnings,
-    `truncated ${bytes} bytes of an unfinished write from ${file} at offset ${offset}`,
+    `truncated ${bytes} bytes of an incomplete write from ${file} at offset ${offset}`,
   ];
 }

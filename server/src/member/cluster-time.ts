@@ -89,14 +89,15 @@ export class ClusterTime {
     const aheadMs = 1000 * this.#host.storedSeconds() - this.nowMs();
     if (aheadMs <= 6 * toleranceMs) return undefined;
     return (
-      `an earlier write is dated ${span(aheadMs)} ahead of the clocks, so new writes get its time: ` +
-      'correct the clocks, and use revisions instead of times. If the clocks are right now, a compaction at the current revision discards the history with these times'
+      `an earlier write has a timestamp ${span(aheadMs)} in the future, and new writes inherit ` +
+      'that timestamp. Fix the clocks, and use revisions instead of times. If the clocks are ' +
+      'already correct, compact at the current revision to discard the history with the bad timestamps'
     );
   }
 }
 
 export function clockSentence(name: string, aheadMs: number): string {
-  return `the clock of ${name} is ${span(Math.abs(aheadMs))} ${aheadMs > 0 ? 'ahead of' : 'behind'} that of this member: synchronise the clocks`;
+  return `the clock on ${name} is ${span(Math.abs(aheadMs))} ${aheadMs > 0 ? 'ahead of' : 'behind'} this member's clock; synchronize the clocks`;
 }
 
 function span(ms: number): string {

@@ -23,7 +23,8 @@ export class DiskLosses {
 
 export function lossSentence({ confirmed, present }: LostEntries, name: string): string {
   return (
-    `${name} has lost the entries ${present + 1} to ${confirmed}, which it had confirmed, and got them again: its disk was ` +
-    'set back to an earlier state, or has lost synced writes. Check the disk, because writes are lost when two members do this'
+    `${name} lost log entries ${present + 1} to ${confirmed} after acknowledging ` +
+    'them, and they were sent again. Its disk was rolled back or lost synced ' +
+    'writes. Check the disk: if this happens on two members, writes can be lost'
   );
 }

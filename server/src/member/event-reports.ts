@@ -46,13 +46,13 @@ export class EventReports {
   leaderElected(leaderId: string, term: number): void {
     const leader = this.#nameOf(leaderId);
     const fields = { leader, leaderId, term };
-    this.#report('leader_elected', `${leader} leads term ${term}`, fields);
+    this.#report('leader_elected', `${leader} was elected leader for term ${term}`, fields);
   }
 
   leaderLost(leaderId: string, term: number): void {
     const leader = this.#nameOf(leaderId);
     const fields = { leader, leaderId, term };
-    this.#report('leader_lost', `lost the leader ${leader}; there is no known leader`, fields);
+    this.#report('leader_lost', `lost leader ${leader}; no leader is currently known`, fields);
   }
 
   noLeader(seconds: number, problems: readonly string[]): void {
@@ -61,7 +61,7 @@ export class EventReports {
   }
 
   becameLeader(term: number): void {
-    this.#report('became_leader', `became the leader of term ${term}`, { term });
+    this.#report('became_leader', `became the leader for term ${term}`, { term });
   }
 
   steppedDown(term: number): void {
@@ -69,7 +69,7 @@ export class EventReports {
   }
 
   proposedAgain(count: number): void {
-    this.#report('proposed_again', `proposing ${count} commands again after a leader change`, {
+    this.#report('proposed_again', `resubmitting ${count} proposals after a leader change`, {
       count,
     });
   }
@@ -107,7 +107,7 @@ export class EventReports {
   }
 
   compacted(revision: number): void {
-    this.#report('compacted', `compacted the history below revision ${revision}`, { revision });
+    this.#report('compacted', `compacted history before revision ${revision}`, { revision });
   }
 
   historyDiscarded(shortage: Shortage): void {
@@ -121,13 +121,17 @@ export class EventReports {
     const of = this.#nameOf(memberId);
     const fields = { alarm, of, ofId: memberId };
     if (alarm === 'corrupt') {
-      this.#report('hash_mismatch', `the state of ${of} differs from the other members`, fields);
-    } else this.#report('alarm_raised', `${of} raised alarm ${alarm}`, fields);
+      this.#report(
+        'hash_mismatch',
+        `the state of ${of} has diverged from the other members`,
+        fields,
+      );
+    } else this.#report('alarm_raised', `${of} raised a ${alarm} alarm`, fields);
   }
 
   alarmCleared({ memberId, alarm }: Alarm): void {
     const of = this.#nameOf(memberId);
-    this.#report('alarm_cleared', `alarm ${alarm} of ${of} was cleared`, {
+    this.#report('alarm_cleared', `the ${alarm} alarm on ${of} was cleared`, {
       alarm,
       of,
       ofId: memberId,
@@ -146,15 +150,15 @@ export class EventReports {
     const [voting, learning] = [voters, learners].map((ids) =>
       ids.map((id) => this.#nameOf(id)).join(', '),
     );
-    const rest = learning === '' ? '' : `, and the learners ${learning}`;
+    const rest = learning === '' ? '' : `; learners: ${learning}`;
     const fields = { voters: voting ?? '', learners: learning ?? '' };
-    this.#report('members_changed', `the voters are ${voting}${rest}`, fields);
+    this.#report('members_changed', `membership changed; voters: ${voting}${rest}`, fields);
   }
 
   peerUp(peerId: string, address: string): void {
     const peer = this.#nameOf(peerId);
     this.#refusals.delete(address);
-    this.#report('peer_up', `linked to ${peer} at ${address}`, { peer, peerId, address });
+    this.#report('peer_up', `connected to ${peer} at ${address}`, { peer, peerId, address });
   }
 
   peerUnreachable(peerId: string, address: string, reason: string): void {
@@ -167,21 +171,24 @@ export class EventReports {
   peerDown(peerId: string, address: string, reason: string): void {
     const peer = this.#nameOf(peerId);
     const fields = { peer, peerId, address, reason };
-    this.#report('peer_down', `lost the link to ${peer} at ${address}: ${reason}`, fields);
+    this.#report('peer_down', `lost the connection to ${peer} at ${address}: ${reason}`, fields);
   }
 
   /** Called when this member refuses the link of another member. Reports each reason once. */
   memberRefused(other: { name: string; memberId: string; address: string }, reason: string): void {
     if (!this.#isNews(other.memberId, reason)) return;
     const { name: peer, memberId: peerId, address } = other;
-    const sentence = `refuses ${peer} at ${address}: ${reason}`;
+    const sentence = `rejected a connection from ${peer} at ${address}: ${reason}`;
     this.#report('member_refused', sentence, { peer, peerId, address, reason });
   }
 
   /** Called when another member rejects a connection from this member. */
   refused(address: string, reason: string): void {
     if (!this.#isNews(address, reason)) return;
-    this.#report('refused', `${address} refuses this member: ${reason}`, { address, reason });
+    this.#report('refused', `${address} rejected the connection from this member: ${reason}`, {
+      address,
+      reason,
+    });
   }
 
   #isNews(subject: string, reason: string): boolean {
@@ -192,7 +199,7 @@ export class EventReports {
   }
 
   erasurePostponed(bytes: number): void {
-    const sentence = `erased values stay on the disk until it has ${Math.ceil(bytes / 2 ** 20)} MiB more free space`;
+    const sentence = `erased values will remain on disk until another ${Math.ceil(bytes / 2 ** 20)} MiB of disk space is available`;
     this.#report('erasure_postponed', sentence, { bytes });
   }
 
@@ -202,6 +209,6 @@ export class EventReports {
     if (writeMs < slowWriteMs || this.#quietTicks > 0) return;
     this.#quietTicks = slowAgainTicks;
     const ms = Math.round(writeMs);
-    this.#report('slow_disk', `a write to the log took ${ms} ms: the disk is slow`, { ms });
+    this.#report('slow_disk', `slow disk: a Raft log write took ${ms} ms`, { ms });
   }
 }

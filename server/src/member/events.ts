@@ -10,7 +10,7 @@ export interface EventKind<Level> {
 export const memberEventKinds = {
   joined: {
     level: 'info',
-    meaning: 'This member is new, and now takes part in the cluster. Fields: `term`.',
+    meaning: 'This member is new and has joined the cluster. Fields: `term`.',
   },
   leader_elected: {
     level: 'info',
@@ -19,12 +19,12 @@ export const memberEventKinds = {
   leader_lost: {
     level: 'warn',
     meaning:
-      'This member no longer knows of a leader. `leader` and `leaderId` name the previous leader. Other fields: `term`.',
+      'This member has lost its leader. `leader` and `leaderId` identify the previous leader. Other fields: `term`.',
   },
   no_leader: {
     level: 'warn',
     meaning:
-      'The cluster still has no leader. `seconds` says for how long, and `reason` says why. Logged after a few seconds, and then once a minute.',
+      'The cluster still has no leader. `seconds` is how long this has lasted, and `reason` explains why. Logged after a few seconds, then once a minute.',
   },
   became_leader: {
     level: 'info',
@@ -37,12 +37,12 @@ export const memberEventKinds = {
   proposed_again: {
     level: 'debug',
     meaning:
-      'Proposed writes were lost during a change of leader, and this member sent them again. `count` is their number.',
+      'This member resubmitted proposals that were lost during a leader change. `count` is the number of proposals.',
   },
   entries_lost: {
     level: 'error',
     meaning:
-      'Another member has lost log entries that it had confirmed to this leader, so the leader sends the entries again. The disk of that member was set back to an earlier state, or has lost synced writes. `of` and `ofId` name the member. `confirmed` is the last entry that it had confirmed, and `present` is the last entry that it has now.',
+      "Another member lost log entries that it had already acknowledged, so the leader is sending them again. That member's disk was rolled back or lost synced writes. `of` and `ofId` identify the member, `confirmed` is the last entry it acknowledged, and `present` is the last entry it still has.",
   },
   snapshot_saved: {
     level: 'info',
@@ -50,7 +50,8 @@ export const memberEventKinds = {
   },
   snapshot_sent: {
     level: 'info',
-    meaning: 'A member that was too far behind received a snapshot. Fields: `to`, `toId`, `index`.',
+    meaning:
+      'This member sent a snapshot to a member that had fallen too far behind. Fields: `to`, `toId`, `index`.',
   },
   snapshot_installed: {
     level: 'info',
@@ -59,17 +60,17 @@ export const memberEventKinds = {
   },
   compacted: {
     level: 'info',
-    meaning: 'The history before `revision` was discarded.',
+    meaning: 'History before `revision` was compacted.',
   },
   history_discarded: {
     level: 'warn',
     meaning:
-      'This member made the cluster discard old history early, because a majority of the voters lacks room for it. `lacking` is `disk` or `quota`, and `members` names that majority.',
+      'This member triggered an early compaction because a majority of the voters is low on space. `lacking` is `disk` or `quota`, and `members` lists the affected voters.',
   },
   alarm_raised: {
     level: 'warn',
     meaning:
-      'An alarm was raised. Fields: `alarm`, `of`, `ofId`. During the alarm `nospace`, the cluster refuses writes that add data.',
+      'An alarm was raised. While a `nospace` alarm is active, the cluster rejects writes that add data. Fields: `alarm`, `of`, `ofId`.',
   },
   alarm_cleared: {
     level: 'info',
@@ -78,12 +79,12 @@ export const memberEventKinds = {
   hash_mismatch: {
     level: 'error',
     meaning:
-      'The state of one member differs from the state of the other members. That member stops serving requests. Fields: `alarm`, `of`, `ofId`.',
+      "A member's state has diverged from the rest of the cluster, and that member stops serving requests. Fields: `alarm`, `of`, `ofId`.",
   },
   clock_differs: {
     level: 'warn',
     meaning:
-      'The clock of another member is more than 10 s ahead of or behind the clock of this member. Fields: `of`, `ofId`, `seconds`.',
+      "Another member's clock differs from this member's by more than 10 s. Fields: `of`, `ofId`, `seconds`.",
   },
   peer_up: {
     level: 'info',
@@ -102,26 +103,26 @@ export const memberEventKinds = {
   member_refused: {
     level: 'warn',
     meaning:
-      'This member refused a connection from another member. Fields: `peer`, `peerId`, `address`, `reason`.',
+      'This member rejected a connection from another member. Fields: `peer`, `peerId`, `address`, `reason`.',
   },
   refused: {
     level: 'warn',
-    meaning: 'Another member refused a connection from this member. Fields: `address`, `reason`.',
+    meaning: 'Another member rejected a connection from this member. Fields: `address`, `reason`.',
   },
   slow_disk: {
     level: 'warn',
     meaning:
-      'A write to the Raft log on disk took 500 ms or more. Fields: `ms`. Logged at most once in 100 heartbeats.',
+      'A Raft log write took 500 ms or longer. Fields: `ms`. Logged at most once every 100 heartbeats.',
   },
   erasure_postponed: {
     level: 'warn',
     meaning:
-      'The disk has no room for the new files that replace those with erased values. The member continues that work when there is room. Fields: `bytes`, the missing space.',
+      'There is not enough disk space to rewrite the files that contain erased values. The member resumes the erasure once space is available. `bytes` is the additional space required.',
   },
   cluster_version_raised: {
     level: 'info',
     meaning:
-      'All members support a newer cluster version, so the cluster now uses that version. `version` is the new version, and `before` is the previous version. A new cluster begins at version 1.',
+      'The cluster version was raised because all members support a newer one. `version` is the new version, and `before` is the previous one. A new cluster starts at version 1.',
   },
   members_changed: {
     level: 'info',

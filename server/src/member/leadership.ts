@@ -91,10 +91,10 @@ export class Leadership {
 
 const waitsOf = {
   empty:
-    'this member has no data, and waits for all of them or for a leader. If it has lost its disk, replace it',
+    'this member has no data and is waiting for all voters or for a leader. If it lost its disk, replace it',
   restored:
-    'members that were restored together wait for all of them. If a host is gone, restore only ' +
-    'one member with "lockstep snapshot restore FILE --config FILE", and add the others',
+    'members that were restored together must all be connected. If a host is permanently down, ' +
+    'restore a single member with "lockstep snapshot restore FILE --config FILE", then add the others',
 };
 
 /** Returns why there is no leader, as far as this member knows. */
@@ -103,6 +103,6 @@ function leaderlessReasons({ options, raft, links, joined }: Host, stage: Stage)
   const connected = new Set([options.memberId, ...[...links.up()].map(({ peer }) => peer.id)]);
   const count = voters.filter((id) => connected.has(id)).length;
   const waits = stage === 'restored' ? waitsOf.restored : waitsOf.empty;
-  const needed = joined ? `a leader needs ${Math.floor(voters.length / 2) + 1}` : waits;
+  const needed = joined ? `electing a leader requires ${Math.floor(voters.length / 2) + 1}` : waits;
   return [...links.problems(), `${count} of ${voters.length} voters are connected; ${needed}`];
 }

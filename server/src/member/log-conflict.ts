@@ -56,17 +56,18 @@ export class LogConflict {
     const leaderName = this.#host.members().get(leader)?.name ?? leader;
     if (type === 'lostEntries') {
       return new Error(
-        `member ${name} has lost entries that it had confirmed: its log in ${location} ends at entry ` +
-          `${this.#host.lastIndex()}, but the leader ${leaderName} knows that it had entry ${index}. The disk was set ` +
-          'back to an earlier state, or has lost synced writes. Start the member again to get the entries from the ' +
-          `leader. If it stops again, ${replaceAdvice(name, location)}`,
+        `member ${name} has lost log entries that it had acknowledged: its log in ${location} ` +
+          `ends at entry ${this.#host.lastIndex()}, but it acknowledged entry ${index} to the ` +
+          `leader, ${leaderName}. The disk was rolled back or lost synced writes. Restart the member ` +
+          `to fetch the entries from the leader. If it stops again, ${replaceAdvice(name, location)}`,
       );
     }
     return new ReplaceMemberError(
-      `the data of member ${name} contradicts that of the other members: entry ${index} is committed here, but the ` +
-        `leader ${leaderName} has another one. The others have lost writes that were acknowledged, probably because a ` +
-        `disk was set back to an earlier state, and ${location} may have the only copy. To list these writes, run ` +
-        `"lockstep member writes --data-dir ${location} --from ${index}". Then ${replaceAdvice(name, location)}`,
+      `the data on member ${name} conflicts with the other members: entry ${index} is committed ` +
+        `here, but the leader, ${leaderName}, has a different entry at that index. The other ` +
+        'members have lost acknowledged writes, probably because a disk was rolled back, and ' +
+        `${location} may hold the only copy. To list these writes, run "lockstep member writes ` +
+        `--data-dir ${location} --from ${index}". Then ${replaceAdvice(name, location)}`,
     );
   }
 }

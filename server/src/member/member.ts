@@ -300,7 +300,8 @@ export class Member {
       ...this.time.problems(nameOf),
     ];
     if (this.wal.warning !== undefined) problems.push(this.wal.warning);
-    if (!this.joined) problems.push('waiting for the other members: this member may not vote yet');
+    if (!this.joined)
+      problems.push('this member cannot vote yet and is waiting for the other members');
     else if (this.raft.leader === noMember) problems.push(noLeaderProblem);
     return problems;
   }

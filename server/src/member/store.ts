@@ -110,7 +110,10 @@ export class MemberStore implements Store {
       }
       const wrongDates = request.time > 0 ? this.#member.time.wrongDates() : undefined;
       if (wrongDates !== undefined)
-        throw new TableError('invalid_params', `a time selects no revision, because ${wrongDates}`);
+        throw new TableError(
+          'invalid_params',
+          `cannot look up a revision by time because ${wrongDates}`,
+        );
       return { stamp, ...(await readPast(this.#member, request)) };
     },
     'kv.put': (request, options) => this.#change('put', { type: 'put', ...request }, options),
@@ -429,7 +432,8 @@ export class MemberStore implements Store {
   }
 }
 
-const sequenceReused = 'this sequence number was used for another type of request: use a new one';
+const sequenceReused =
+  'this sequence number was already used for a different type of request; use a new one';
 
 function withAdded(changed: Stamped<MemberChanged & { memberId: MemberId }>): Stamped<MemberAdded> {
   const { memberId, members, stamp } = changed;
@@ -451,7 +455,7 @@ function promiseOf(run: (done: (error: ErrorCode | undefined) => void) => void):
 
 const tooManyKeys =
   `${errorTable.too_many_operations.text}; its conditions and ranges read more than ` +
-  `${txnKeysReadMax.toLocaleString('en')} keys together: read them before the transaction`;
+  `${txnKeysReadMax.toLocaleString('en')} keys in total. Read them before the transaction instead`;
 
 function refusalError(code: Refusal['code'], details?: ErrorDetails): TableError {
   // The text of the other cause, too many operations, would mislead.

@@ -93,7 +93,7 @@ export function authorisePut(caller: Caller, put: PutRequest): void {
   if (caller.permits?.({ action: 'read', range: folderRange(prefix) }) !== false) return;
   throw new TableError(
     'permission_denied',
-    'etcdserver: permission denied; setting a schema needs the right to read all keys of its prefix',
+    'etcdserver: permission denied; setting a schema requires permission to read all keys under its prefix',
   );
 }
 

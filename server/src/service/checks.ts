@@ -49,7 +49,7 @@ export const missingRequest: RangeRequest = rangeMessage.of({});
  * @throws TableError `empty_key`.
  */
 export function checkRange({ key }: KeyRange, path = ''): void {
-  if (key.length === 0) throw emptyKey(path, '; "prefix": "" selects every key');
+  if (key.length === 0) throw emptyKey(path, '; to select every key, use "prefix": ""');
 }
 
 /** @throws TableError `empty_key`, `value_provided`, `lease_provided`. */
@@ -58,13 +58,13 @@ function checkPut({ key, value, lease, ignoreValue, ignoreLease }: PutRequest, p
   if (ignoreValue && value.length > 0) {
     throw new TableError(
       'value_provided',
-      `etcdserver: value is provided; ignoreValue keeps the stored one, so leave out ${path}value`,
+      `etcdserver: value is provided; ignoreValue keeps the current value, so omit ${path}value`,
     );
   }
   if (ignoreLease && lease !== noLease) {
     throw new TableError(
       'lease_provided',
-      `etcdserver: lease is provided; ignoreLease keeps the stored one, so leave out ${path}lease`,
+      `etcdserver: lease is provided; ignoreLease keeps the current lease, so omit ${path}lease`,
     );
   }
 }
@@ -78,7 +78,7 @@ export function checkWholePut(put: PutRequest, { bytesMax } = usualLimits): void
 function emptyKey(path: string, hint = ''): TableError {
   return new TableError(
     'empty_key',
-    `etcdserver: key is not provided; ${path}key must have at least one byte${hint}`,
+    `etcdserver: key is not provided; ${path}key must not be empty${hint}`,
   );
 }
 
@@ -87,7 +87,7 @@ export function checkGrant({ ttl }: LeaseGrantRequest): void {
   if (ttl <= limits.leaseTtlMax) return;
   throw new TableError(
     'lease_ttl_too_large',
-    `etcdserver: too large lease TTL; got ${ttl} s, the maximum is ${limits.leaseTtlMax} s`,
+    `etcdserver: too large lease TTL; got ${ttl} s, but the maximum is ${limits.leaseTtlMax} s`,
   );
 }
 
@@ -96,7 +96,7 @@ export function checkCompaction({ revision, advance }: CompactRequest): void {
   if (advance !== true || revision <= advanceMax) return;
   throw new TableError(
     'invalid_params',
-    `a revision may be advanced to at most 2^52; got ${revision}`,
+    `the revision cannot be advanced beyond 2^52; got ${revision}`,
   );
 }
 
@@ -111,8 +111,8 @@ export function checkPeerAddress({ peerAddress: address }: { readonly peerAddres
   if (host !== undefined && host.length <= hostLengthMax && !isWildcard && isPort) return;
   throw new TableError(
     'invalid_peer_address',
-    `etcdserver: given member URLs are invalid; ${JSON.stringify(address.slice(0, 300))} is not host:port of a peer port ` +
-      'that other members can reach, such as 10.0.0.4:2380',
+    `etcdserver: given member URLs are invalid; ${JSON.stringify(address.slice(0, 300))} ` +
+      'is not a peer address (host:port) that other members can reach, such as 10.0.0.4:2380',
   );
 }
 
@@ -121,7 +121,7 @@ function checkSize(bytes: number, bytesMax: number, what: string): void {
   if (bytes <= bytesMax) return;
   throw new TableError(
     'request_too_large',
-    `etcdserver: request is too large; ${what} have ${bytes} bytes; a request may have ${bytesMax}`,
+    `etcdserver: request is too large; the ${what} total ${bytes} bytes, but the limit is ${bytesMax}`,
   );
 }
 
@@ -135,7 +135,7 @@ export function checkTxn(request: TxnRequest, allowed = usualLimits): void {
   if (all > allMax) {
     throw new TableError(
       'too_many_operations',
-      `etcdserver: too many operations in txn request; it has ${all} with all nested transactions; the maximum is ${allMax}`,
+      `etcdserver: too many operations in txn request; it has ${all} including nested transactions, but the maximum is ${allMax}`,
     );
   }
   checkKeys(request);
@@ -150,7 +150,7 @@ function checkLargeTxn(request: TxnRequest, allowed: RequestLimits): void {
   if (success.length > limits.largeTxnWritesMax) {
     throw new TableError(
       'too_many_operations',
-      `a large transaction may have ${limits.largeTxnWritesMax} writes; got ${success.length}`,
+      `a large transaction is limited to ${limits.largeTxnWritesMax} writes; got ${success.length}`,
     );
   }
   const isPlain = (operation: TxnOperation): boolean =>
@@ -162,7 +162,7 @@ function checkLargeTxn(request: TxnRequest, allowed: RequestLimits): void {
   if (failure.length > 0 || !success.every(isPlain)) {
     throw new TableError(
       'invalid_params',
-      'a large transaction has only puts and deletes of single keys, in success and without prevKv',
+      'a large transaction may contain only single-key puts and deletes, all in the success branch and without prevKv',
     );
   }
   success.forEach((operation, at) => {
@@ -190,8 +190,8 @@ function checkLevel(
   if (operations > budget.left || budget.depth > limits.txnOperationsMax) {
     throw new TableError(
       'too_many_operations',
-      `etcdserver: too many operations in txn request; the maximum is ${budget.operationsMax}: ` +
-        'each level counts with the longest of its lists compare, success and failure',
+      `etcdserver: too many operations in txn request; the maximum is ${budget.operationsMax}, ` +
+        'counting the longest of the compare, success and failure lists at each nesting level',
     );
   }
   const left = { ...budget, left: budget.left - operations, depth: budget.depth + 1 };

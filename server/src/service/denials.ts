@@ -14,15 +14,15 @@ import type { KeyRange } from '../store.ts';
 const shownBytesMax = 200;
 
 export function keysDenied(action: string, range: KeyRange): TableError {
-  return denied(`the right to ${action} ${named(range)}`);
+  return denied(`permission to ${action} ${named(range)}`);
 }
 
 export function leaseDenied(id: LeaseId, action: 'read' | 'write' = 'write'): TableError {
-  return denied(`the right to ${action} all keys of lease ${id}`);
+  return denied(`permission to ${action} all keys attached to lease ${id}`);
 }
 
 export function rootDenied(): TableError {
-  return denied('the role root');
+  return denied('the root role');
 }
 
 function denied(lacking: string): TableError {
@@ -33,7 +33,7 @@ function denied(lacking: string): TableError {
 function named({ key, rangeEnd }: KeyRange): string {
   if (rangeEnd === '') return quoted(key);
   if (rangeEnd === fromKeyEnd)
-    return key === fromKeyEnd ? 'all keys' : `all keys from ${quoted(key)} on`;
+    return key === fromKeyEnd ? 'all keys' : `all keys from ${quoted(key)} onward`;
   if (rangeEnd === prefixEnd(key)) return `all keys with the prefix ${quoted(key)}`;
   return `all keys from ${quoted(key)} to ${quoted(rangeEnd)}`;
 }

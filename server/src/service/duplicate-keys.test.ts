@@ -35,7 +35,7 @@ function assertDuplicate(...success: TxnOperation[]): void {
 
 test('[W-65] two puts of a key in one list are refused, and the error names the key', () => {
   assertDuplicate(put('a'), put('b'), put('a'));
-  assert.match(check({ success: [put('a'), put('a')] }), /"a": it is put twice/);
+  assert.match(check({ success: [put('a'), put('a')] }), /"a" is put twice/);
   assertAccepted(put('a'), put('b'));
 });
 
@@ -88,7 +88,7 @@ test('[W-65] a delete in a nested transaction conflicts only with puts of later 
 test('[W-65] duplicate keys are found in deeply nested transactions and in both branches', () => {
   const fault = [put('a'), put('a')];
   assertDuplicate(txn([], [txn([], fault)]));
-  assert.match(check({ success: [], failure: fault }), /"a": it is put twice/);
+  assert.match(check({ success: [], failure: fault }), /"a" is put twice/);
 });
 
 test('thousands of deletes and puts are checked together', () => {

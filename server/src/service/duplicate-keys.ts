@@ -26,8 +26,8 @@ function writesOf(branch: readonly TxnOperation[]): Writes {
     branch.flatMap(({ type, request }) => (type === 'deleteRange' ? [spanOf(request)] : [])),
   );
   const add = (key: ByteString): void => {
-    if (puts.has(key)) throw duplicate(key, 'it is put twice');
-    if (spanAt(deletes, key) !== undefined) throw duplicate(key, 'it is deleted as well');
+    if (puts.has(key)) throw duplicate(key, 'is put twice');
+    if (spanAt(deletes, key) !== undefined) throw duplicate(key, 'is both put and deleted');
     puts.add(key);
   };
   for (const operation of branch) {
@@ -48,7 +48,7 @@ function writesOf(branch: readonly TxnOperation[]): Writes {
 function duplicate(key: ByteString, how: string): TableError {
   return new TableError(
     'duplicate_key',
-    `etcdserver: duplicate key given in txn request; ${JSON.stringify(key.slice(0, 100))}: ${how}, ` +
-      'and no key may be written twice on one path',
+    `etcdserver: duplicate key given in txn request; ${JSON.stringify(key.slice(0, 100))} ` +
+      `${how}, but a transaction may write each key only once per execution path`,
   );
 }

@@ -120,13 +120,13 @@ export class Watches {
     if (this.#next.size >= most) {
       throw new TableError(
         'too_many_requests',
-        `a connection holds at most ${most} watches; cancel some or open another connection`,
+        `a connection is limited to ${most} watches; cancel some or open another connection`,
       );
     }
     if (this.#next.has(watchId)) {
       throw new TableError(
         'watch_id_taken',
-        `watchId ${watchId} is in use on this connection; choose another or leave it out`,
+        `watchId ${watchId} is already in use on this connection; choose another or omit it`,
       );
     }
   }

@@ -103,7 +103,7 @@ export function refusals(log: Log): (sentence: string) => void {
       return;
     }
     loggedAt = now;
-    const more = suppressed === 0 ? '' : `, and ${suppressed} more since the last message`;
+    const more = suppressed === 0 ? '' : ` (${suppressed} more suppressed since the last message)`;
     suppressed = 0;
     log.process('handshake_refused', `${sentence}${more}`);
   };
@@ -122,7 +122,7 @@ export async function readUpstreamTls({
   keyFile,
   caFile,
 }: UpstreamTls): Promise<UpstreamPem> {
-  const ca = caFile === undefined ? undefined : await readTextOf('trusted authority', caFile);
+  const ca = caFile === undefined ? undefined : await readTextOf('CA certificate', caFile);
   if (ca !== undefined && caFile !== undefined) certificatesIn(ca, caFile);
   if (certFile === undefined || keyFile === undefined) return { ca };
   const cert = await readTextOf('certificate', certFile);
@@ -153,16 +153,13 @@ export async function followUpstreamTls(
       refusal = '';
       if (JSON.stringify(next) === JSON.stringify(pem)) return;
       Object.assign(pem, next);
-      log.process(
-        'certificate_reloaded',
-        'new connections to the cluster use the new certificates',
-      );
+      log.process('certificate_reloaded', 'reloaded the upstream certificates for new connections');
     } catch (error) {
       if (refusal === messageOf(error)) return;
       refusal = messageOf(error);
       log.process(
         'certificate_problem',
-        `the old certificates for the cluster stay in use, because the new files are invalid: ${refusal}`,
+        `keeping the previous upstream certificates because the new files are invalid: ${refusal}`,
       );
     }
   };

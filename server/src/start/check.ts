@@ -66,9 +66,11 @@ async function checkCertificates(config: TlsPorts): Promise<string[]> {
 /** @throws Error (rejects) if no CA in the file is valid now, because every certificate would be refused. */
 async function refuseExpiredAuthorities(caFile: string | undefined): Promise<void> {
   if (caFile === undefined) return;
-  const flaws = certificatesIn(await readTextOf('trusted authority', caFile), caFile).map(timeFlaw);
+  const flaws = certificatesIn(await readTextOf('CA certificate', caFile), caFile).map(timeFlaw);
   if (flaws.includes(undefined)) return;
-  throw new Error(`${caFile} has no valid CA certificate: the first one ${flaws[0]?.text}`);
+  throw new Error(
+    `${caFile} does not contain a valid CA certificate: the first one ${flaws[0]?.text}`,
+  );
 }
 
 /** Returns only a warning, because the other members may trust more CAs than this one. */
@@ -76,13 +78,13 @@ async function checkPeerAuthority({ peerTls }: MemberConfig): Promise<string[]> 
   if (peerTls?.caFile === undefined) return [];
   const { certFile, caFile } = peerTls;
   const chain = certificatesIn(await readTextOf('certificate', certFile), certFile);
-  const trusted = certificatesIn(await readTextOf('trusted authority', caFile), caFile);
+  const trusted = certificatesIn(await readTextOf('CA certificate', caFile), caFile);
   const isTrusted = chain.some((one) =>
     trusted.some((ca) => one.raw.equals(ca.raw) || one.verify(ca.publicKey)),
   );
   if (isTrusted) return [];
   return [
-    `no CA in ${caFile} has signed ${certFile}, so members with that file refuse this member`,
+    `${certFile} is not signed by any CA in ${caFile}, so members that use this CA file will reject this member`,
   ];
 }
 
@@ -102,7 +104,7 @@ function refuseGivenWay(disk: SystemDisk): void {
   const reason = readGaveWay(disk);
   if (reason === undefined) return;
   throw new Error(
-    `this member starts only if a cluster holds a new place for it: ${stayDownSentence(disk, reason)}`,
+    `this member will not start unless it has been added to a cluster again: ${stayDownSentence(disk, reason)}`,
   );
 }
 
@@ -113,8 +115,8 @@ export function refuseEtcdDirectory(dataDir: string): void {
   const found = ['member/wal', 'member/snap'].find(has);
   if (found === undefined || has(identityFile)) return;
   throw new Error(
-    `${dataDir} is the data directory of an etcd (it contains ${found}), which Lockstep cannot read: choose another with ` +
-      '--data-dir, and copy the keys from the running etcd',
+    `${dataDir} is an etcd data directory (it contains ${found}), which Lockstep cannot ` +
+      'read. Choose a different --data-dir, then copy the keys from the running etcd cluster',
   );
 }
 

@@ -44,7 +44,7 @@ export async function openData(config: MemberConfig, host: DataHost): Promise<Op
 async function openListed(config: MemberConfig, host: DataHost): Promise<OpenedData> {
   const { name, join } = config;
   if (join !== undefined) {
-    const sentence = `${name} joins a running cluster: it reads its data directory, or contacts ${join.join(', ')}`;
+    const sentence = `${name} is joining a running cluster, using its existing data directory or contacting ${join.join(', ')}`;
     host.log.process('joining', sentence);
   }
   if (existingMember(host.disk) === undefined) return admit(config, host, undefined);
@@ -89,7 +89,7 @@ export function takePlace(
 ): Promise<Recovered> {
   const keptAt = host.setAside();
   if (keptAt !== undefined) {
-    const sentence = `the cluster has replaced this member: its files are in ${keptAt}, and it joins as a new member`;
+    const sentence = `this member has been replaced and is joining as a new member; its old files are in ${keptAt}`;
     host.log.process('recovered', sentence);
   }
   return recover(config, host, place);
@@ -106,8 +106,10 @@ async function refuseLoneRestore(config: MemberConfig, recovered: Recovered): Pr
   if (!isAlone || !isUntouched(recovered) || config.initialCluster.length < 2) return;
   await close(recovered);
   throw new Error(
-    `${config.dataDir} was restored as a cluster of one member, but initial-cluster names ${config.initialCluster.length}: ` +
-      'restore only one member, with --config or without the others in its initial-cluster, and add the others with "lockstep member add NAME --peer-address HOST:PORT"',
+    `${config.dataDir} was restored as a single-member cluster, but initial-cluster ` +
+      `lists ${config.initialCluster.length} members. Restore only one member, ` +
+      'either with --config or with the others removed from its initial-cluster, ' +
+      'then add the others with "lockstep member add NAME --peer-address HOST:PORT"',
   );
 }
 
@@ -123,7 +125,7 @@ function recover(
   const options = bootstrapOptions(config, randomBytes(12).toString('hex'), wal, place);
   return new Promise<Recovered>((resolve, reject) => {
     openDirectory(disk, options, (error, recovered) => {
-      if (recovered === undefined) reject(error ?? new Error('the data directory did not open'));
+      if (recovered === undefined) reject(error ?? new Error('could not open the data directory'));
       else resolve(recovered);
     });
   }).catch(directoryFailed(disk));

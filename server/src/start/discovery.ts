@@ -29,20 +29,23 @@ export async function discoverMembers(
   const record = recordOf(config);
   const late = async (): Promise<never> => {
     await pause(answerMsMax, undefined, { ref: false });
-    throw new Error(`no answer within ${answerMsMax / 1_000} s`);
+    throw new Error(`no response within ${answerMsMax / 1_000} s`);
   };
   const read = () => Promise.race([readMembers(config, record, resolver), late()]);
   const found = await pRetry(read, {
     retries: Number.POSITIVE_INFINITY,
     ...retryMs,
     onFailedAttempt: ({ error }) =>
-      log.process('dns_failed', `cannot read the DNS records ${record} yet: ${error.message}`),
+      log.process(
+        'dns_failed',
+        `DNS lookup for ${record} failed and will be retried: ${error.message}`,
+      ),
   });
   const { addresses, own, warnings } = found;
   for (const warning of warnings) log.process('configured', warning);
   log.process(
     'dns_answered',
-    `the members in the DNS records ${record} are ${addresses.join(', ')}`,
+    `discovered members from the SRV records for ${record}: ${addresses.join(', ')}`,
   );
   if (config.join !== undefined) {
     return { ...config, join: addresses.filter((address) => address !== own) };
@@ -72,8 +75,9 @@ async function readMembers(
   const records = await resolver.resolveSrv(record).catch((error: NodeJS.ErrnoException) => {
     if (!isMissing(error)) throw error;
     throw new AbortError(
-      `the DNS has no SRV record ${record}: create one for each member, with its host name and peer port, or use ` +
-        '--initial-cluster. Members with --peer-cert-file need the service etcd-server-ssl, others etcd-server',
+      `no SRV records found for ${record}. Create one per member with its host ` +
+        'name and peer port, or use --initial-cluster. The service name is ' +
+        'etcd-server-ssl if members use --peer-cert-file, and etcd-server otherwise',
     );
   });
   const names = records.map(({ name, port }) => `${name.replace(/\.$/, '').toLowerCase()}:${port}`);
@@ -81,15 +85,16 @@ async function readMembers(
   const addresses = [...new Set(names)].sort();
   if (addresses.some((address) => /^:|:0$/.test(address))) {
     throw new AbortError(
-      `an SRV record ${record} has no host name or no port: correct or delete it`,
+      `an SRV record for ${record} is missing its host name or port; fix or delete it`,
     );
   }
   const own = await ownAddress(config.peerAdvertise, addresses, resolver);
   if (config.join !== undefined) return { addresses, own, warnings: [] };
   if (own === undefined) {
     throw new AbortError(
-      `the DNS has no SRV record ${record} for this member: its peer address is ${config.peerAdvertise}, and the ` +
-        `records have ${addresses.join(', ')}; add a record, or set --peer-advertise to the address in its record`,
+      `none of the SRV records for ${record} matches this member: its peer address ` +
+        `is ${config.peerAdvertise}, but the records list ${addresses.join(', ')}. ` +
+        "Add a record, or set --peer-advertise to the address in this member's record",
     );
   }
   const entries = addresses.map((address) => ({ name: address, address }));

@@ -23,5 +23,5 @@ export async function enableAuth(
       error instanceof TableError && (error.kind.retryable || error.code === 'user_name_empty'),
   });
   if (isEnabled) return undefined;
-  return 'ETCD_ROOT_PASSWORD has no effect on a store that is in use without authentication: run "lockstep auth enable"';
+  return 'ETCD_ROOT_PASSWORD has no effect on a store that is already in use without authentication; run "lockstep auth enable" instead';
 }

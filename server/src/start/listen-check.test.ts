@@ -56,6 +56,6 @@ test('the check warns of an address of another host, but not of a port in use', 
   t.after(() => running.close());
   const config = { listen: `127.0.0.1:${bound.port}`, peerListen: '203.0.113.7:2380' };
   assert.deepEqual(await checkListenAddresses(config), [
-    '203.0.113.7:2380 is not an address of this machine; choose another address with --peer-listen',
+    '203.0.113.7:2380 is not a local address on this machine; choose another address with --peer-listen',
   ]);
 });

@@ -5,11 +5,11 @@ import { type LostLines, standardOutput } from '../io/process-output.ts';
 import { type EventKind, type MemberEvent, memberEventKinds } from '../member/events.ts';
 
 /**
- * The logger of an embedded member, such as a `pino` logger or `console`. Each call receives the fields of an
- * event, including the event name and the member name, and a message.
+ * A logger for an embedded member, such as a `pino` logger or `console`. Each call receives the event's
+ * fields, including the event name and member name, followed by a message.
  */
 export interface Logger {
-  /** Optional: without `debug`, debug messages are dropped; without `fatal`, `error` is used. */
+  /** If `debug` is missing, debug messages are dropped. If `fatal` is missing, `error` is used instead. */
   debug?(fields: object, sentence: string): void;
   info(fields: object, sentence: string): void;
   warn(fields: object, sentence: string): void;
@@ -29,22 +29,21 @@ export const processEventKinds = {
   },
   dns_failed: {
     level: 'warn',
-    meaning:
-      'The member asked the DNS for the members of the cluster, and got no answer. The member will ask again.',
+    meaning: 'DNS discovery of the cluster members failed. The member will retry.',
   },
   dns_answered: {
     level: 'info',
-    meaning: 'The member found the members of the cluster in the DNS, using `--discovery-srv`.',
+    meaning: 'The member discovered the cluster members through DNS (`--discovery-srv`).',
   },
   started: {
     level: 'info',
     meaning:
-      'The member now accepts clients. Fields: `memberId`, `clusterId`, `clientAddress`, `peerAddress`, `version`, `index`, `term`, `revision`.',
+      'The member is accepting client connections. Fields: `memberId`, `clusterId`, `clientAddress`, `peerAddress`, `version`, `index`, `term`, `revision`.',
   },
   ready: {
     level: 'info',
     meaning:
-      'The cluster has a leader, so the member can answer all requests. `msg` is the same sentence that etcd logs when it is ready.',
+      'The cluster has a leader, so the member can serve all requests. `msg` matches the message that etcd logs when it is ready.',
   },
   recovered: {
     level: 'warn',
@@ -61,40 +60,40 @@ export const processEventKinds = {
   },
   handshake_refused: {
     level: 'warn',
-    meaning: 'A TLS handshake failed. Logged at most once in 10 seconds.',
+    meaning: 'A TLS handshake failed. Logged at most once every 10 seconds.',
   },
   internal_error: {
     level: 'error',
-    meaning: 'A request failed with an unexpected error. `err` has the stack trace.',
+    meaning: 'A request failed with an unexpected error. `err` contains the stack trace.',
   },
   log_lines_lost: {
     level: 'warn',
     meaning:
-      'Earlier log lines are missing, because the member could not write to standard output. `count` is the number of lines lost since the member started. `reason` says why the last of these lines was lost.',
+      'Log lines were dropped because the member could not write to standard output. `count` is the total since the member started, and `reason` explains the most recent loss.',
   },
   upstream_found: {
     level: 'info',
     meaning:
-      'The gateway has reached a member of the upstream cluster, which is the cluster behind the gateway. Fields: `endpoint`, `clusterId`, `version`.',
+      'The gateway connected to a member of its upstream cluster. Fields: `endpoint`, `clusterId`, `version`.',
   },
   upstream_lost: {
     level: 'warn',
     meaning:
-      'No member of the upstream cluster answers the gateway. `msg` gives the reason for each endpoint. Logged when the problem begins, and then once a minute.',
+      'The gateway cannot reach any member of the upstream cluster. `msg` gives the reason for each endpoint. Logged when the problem starts, then once a minute.',
   },
   upstream_foreign: {
     level: 'warn',
     meaning:
-      'An endpoint in `--upstream` belongs to a different cluster than the endpoint that answered first. The gateway does not use the endpoint of the different cluster. Fields: `endpoint`, `clusterId`.',
+      'An endpoint in `--upstream` belongs to a different cluster than the first endpoint that responded, so the gateway ignores it. Fields: `endpoint`, `clusterId`.',
   },
   upstream_replaced: {
     level: 'warn',
     meaning:
-      'The upstream cluster was restored from a backup or has lost its data. The gateway starts over, and its clients read their keys again.',
+      'The upstream cluster was restored from a backup or has lost its data. The gateway resets its state, and its clients reload their keys.',
   },
   stopping: {
     level: 'info',
-    meaning: 'The member is stopping as requested.',
+    meaning: 'The member is shutting down gracefully.',
   },
   failed: {
     level: 'fatal',
@@ -128,7 +127,7 @@ export function openLog(
   };
   if (destination !== undefined) return logOver(pino(settings, destination), name);
   const reportLost = ({ count, reason }: LostLines): void =>
-    log.process('log_lines_lost', `${count} lines of the log were lost: ${reason}`, {
+    log.process('log_lines_lost', `${count} log lines were dropped: ${reason}`, {
       count,
       reason,
     });

@@ -64,7 +64,8 @@ function howToOpen({ name, peerAdvertise }: MemberConfig, port: number): string 
   const address = isKnown ? peerAdvertise : `HOST:${port}`;
   const update = isKnown ? '' : `, run "lockstep member update ${name} --peer-address ${address}"`;
   return (
-    `member ${name} has TLS only for clients, so it keeps its peer port on loopback. Restart it with --peer-listen ${address}, ` +
-    `--peer-cert-file, --peer-key-file and --peer-trusted-ca-file${update}, and then add the new member`
+    `member ${name} has TLS configured only for clients, so its peer port is bound ` +
+    `to loopback. Restart it with --peer-listen ${address}, --peer-cert-file, ` +
+    `--peer-key-file and --peer-trusted-ca-file${update}, and then add the new member`
   );
 }

@@ -31,8 +31,8 @@ function verdictOfEmpty({ self, isAlone }: Starter, others: readonly Presence[])
   const rival = others.find(hasServed);
   if (!isAlone || rival === undefined) return serve;
   const sentence =
-    `${self.name} has no data and would begin a second store, because the cluster of ` +
-    `${titleOf(rival)} has a member at this address. ${joinAdvice(self)}`;
+    `${self.name} has no data, and starting it would cause split brain: ${titleOf(rival)} ` +
+    `belongs to a cluster that already has a member at this address. ${joinAdvice(self)}`;
   return { kind: 'stayDown', sentence };
 }
 
@@ -41,16 +41,16 @@ function verdictOfRestored({ self, isAlone }: Starter, others: readonly Presence
     isAlone ? other.stage !== 'empty' : hasServed(other) && other.clusterId !== self.clusterId,
   );
   if (rivals.length === 0) return serve;
-  const start = `${self.name} was restored or recovered, and would begin a second store`;
+  const start = `${self.name} was restored or recovered, and starting it would cause split brain`;
   const led = rivals.find(({ stage }) => stage === 'led');
   if (led !== undefined) {
-    const sentence = `${start}, because the cluster of ${titleOf(led)} works. ${joinAdvice(self)}`;
+    const sentence = `${start}: ${titleOf(led)} belongs to a cluster that is still running. ${joinAdvice(self)}`;
     return { kind: 'stayDown', sentence };
   }
   // These members may elect a leader at any moment.
   const sentence =
-    `${start} beside ${rivals.map(titleOf).join(' and ')}: stop all other members, start this ` +
-    'one again, and then add the others with "lockstep member add NAME --peer-address HOST:PORT"';
+    `${start} with ${rivals.map(titleOf).join(' and ')}. Stop all other members, restart this ` +
+    'one, and then add the others with "lockstep member add NAME --peer-address HOST:PORT"';
   return { kind: 'stop', sentence };
 }
 
@@ -60,8 +60,8 @@ function verdictOfReturning(starter: Starter, others: readonly Presence[]): Verd
   const successor = others.find((other) => hasServed(other) && succeeds(other, starter));
   if (successor === undefined) return serve;
   const sentence =
-    `${self.name} has the data of a cluster that was replaced: ${titleOf(successor)} was ` +
-    `restored or recovered, and has served since. ${joinAdvice(self)}`;
+    `${self.name} has data from a cluster that has been replaced: ${titleOf(successor)} ` +
+    `was restored or recovered and has been in service since. ${joinAdvice(self)}`;
   return { kind: 'stayDown', sentence };
 }
 

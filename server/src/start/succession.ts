@@ -46,7 +46,7 @@ export class SuccessorError extends Error {
   override readonly name = 'SuccessorError';
 
   constructor(cause: Error) {
-    super('the cluster has replaced this member: start it once more, and it joins as the new one', {
+    super('this member has been replaced; restart it to join the cluster as the new member', {
       cause,
     });
   }

@@ -45,7 +45,7 @@ export function readDataDirectory(disk: Disk): DataDirectory | undefined {
     const ours = names.find((name) => sequenceOf(name) ?? parseSnapshotName(name));
     if (ours === undefined) return undefined;
     throw new IncompleteDataError(
-      `${disk.location} contains files of a member (${ours}) but no ${identityFile}.`,
+      `${disk.location} contains member data (${ours}), but ${identityFile} is missing.`,
     );
   }
   const file = disk.open(identityFile, 'read');
@@ -118,14 +118,15 @@ export function checkDataDirectory(
 ): void {
   if (found.name !== name) {
     throw new DataDirectoryError(
-      `${disk.location} belongs to member ${found.name}, but this member was started as member ${name}: ` +
-        `use --name ${found.name}, or the --data-dir of ${name}.`,
+      `${disk.location} belongs to member ${found.name}, but this member was started as ` +
+        `${name}. Use --name ${found.name}, or point --data-dir at the data directory for ${name}.`,
     );
   }
   if (found.token === undefined || token === undefined || found.token === token) return;
   throw new DataDirectoryError(
-    `${disk.location} belongs to a cluster with the token ${found.token}, but this member was started with ` +
-      `${token}: use --initial-cluster-token ${found.token}, or another --data-dir for a member of another cluster.`,
+    `${disk.location} belongs to a cluster with the token ${found.token}, but this ` +
+      `member was started with ${token}. Use --initial-cluster-token ${found.token}, ` +
+      'or choose a different --data-dir if this member is for another cluster.',
   );
 }
 
@@ -140,8 +141,8 @@ function parse(disk: Disk, text: string): DataDirectory {
   // Check the format first: a newer one may have other fields and another checksum.
   if (typeof format === 'number' && format > storageFormat) {
     throw new DataDirectoryError(
-      `${disk.location} was written by a newer lockstep (format ${format}; this build reads up ` +
-        `to ${storageFormat}): start the member with that build or a newer one.`,
+      `${disk.location} was written by a newer version of Lockstep (format ${format}; this ` +
+        `build supports up to ${storageFormat}). Start the member with that version or later.`,
     );
   }
   const { clusterId, memberId, directoryId, name, token, origin } = fieldsOf(identity);
@@ -159,7 +160,7 @@ function parse(disk: Disk, text: string): DataDirectory {
 }
 
 function damaged(disk: Disk): IncompleteDataError {
-  return new IncompleteDataError(`${disk.location}/${identityFile} is damaged or was edited.`);
+  return new IncompleteDataError(`${disk.location}/${identityFile} is corrupt or has been edited.`);
 }
 
 function checksumOf(content: object): string {

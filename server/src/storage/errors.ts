@@ -15,8 +15,8 @@ export class CorruptionError extends Error {
 
   constructor(damage: { location: string; file: string; offset: number; what: string }) {
     super(
-      `${damage.location}/${damage.file} is damaged at offset ${damage.offset}: ${damage.what}. ` +
-        'Nothing was changed.',
+      `${damage.location}/${damage.file} is corrupt at offset ` +
+        `${damage.offset}: ${damage.what}. Nothing was changed.`,
     );
     this.file = damage.file;
     this.offset = damage.offset;
@@ -30,8 +30,8 @@ export class BackupError extends Error {
 
   constructor(file: string, offset: number, what: string) {
     super(
-      `${file} is not a complete snapshot: at offset ${offset}, ${what}. Nothing was changed. Save or copy ` +
-        'the snapshot again, or use another file',
+      `${file} is not a valid snapshot: at offset ${offset}, ${what}. Nothing ` +
+        'was changed. Save or copy the snapshot again, or use a different file',
     );
     this.file = file;
     this.offset = offset;
@@ -55,8 +55,8 @@ export function mustBeReplaced(error: Error): boolean {
 /** Tells how to replace a member whose data can no longer be used. */
 export function replaceAdvice(name: string, location: string): string {
   return (
-    `run "lockstep member replace ${name}" against the others, and start this member again: it keeps its files in ` +
-    `${location}/old, and gets the data of the others`
+    `run "lockstep member replace ${name}" against the other members and restart ` +
+    `this one, which moves its files to ${location}/old and resyncs from the cluster`
   );
 }
 

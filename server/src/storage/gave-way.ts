@@ -12,14 +12,14 @@ export function readGaveWay(disk: Disk): string | undefined {
   const file = disk.open(gaveWayFile, 'read');
   try {
     const reason = new TextDecoder().decode(file.read(0, file.size())).trim();
-    return reason || 'this member has given way to another cluster';
+    return reason || 'this member was superseded by another cluster';
   } finally {
     file.close();
   }
 }
 
 export function stayDownSentence({ location }: Disk, reason: string): string {
-  return `${reason}. To give up that cluster instead, stop all its members, and delete ${location}/${gaveWayFile}`;
+  return `${reason}. To abandon that cluster instead, stop all its members and delete ${location}/${gaveWayFile}`;
 }
 
 export function writeGaveWay(disk: Disk, reason: string, done: Done): void {

@@ -23,7 +23,7 @@ export function differenceOf(
     return `it belongs to member ${found.memberId}, not ${expected.memberId}`;
   }
   if (found.directoryId !== expected.directoryId) {
-    return 'it was written for another data directory of the same member';
+    return 'it was written for a different data directory of the same member';
   }
   return undefined;
 }

@@ -69,9 +69,12 @@ test('[W-22] a selector is a key, a key with a range end, or a prefix', async (t
   assert.match(await refused({}), /invalid_params: params\.key or params\.prefix/);
   assert.match(
     await refused({ key: 'a', prefix: 'a' }),
-    /prefix and params\.key exclude each other/,
+    /prefix and params\.key are mutually exclusive/,
   );
-  assert.match(await refused({ prefix: 'a', rangeEnd: 'b' }), /params\.rangeEnd exclude/);
+  assert.match(
+    await refused({ prefix: 'a', rangeEnd: 'b' }),
+    /params\.rangeEnd are mutually exclusive/,
+  );
   assert.match(await refused({ rangeEnd: 'b' }), /params\.key or params\.prefix is required/);
   assert.match(await refused({ key: '' }), /empty_key: .*"prefix": ""/);
 });

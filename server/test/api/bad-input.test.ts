@@ -99,12 +99,12 @@ test('[W-23] keys, values and puts are accepted up to their size limits; an empt
   );
   assert.match(
     await refused('kv.put', { key: longKey, value: '' }),
-    /^request_too_large: params\.key has 65537 bytes; the limit for keys is 65536/,
+    /^request_too_large: params\.key is 65537 bytes long; the maximum key size is 65536/,
   );
   assert.match(await refused('kv.range', { prefix: longKey }), /request_too_large: params\.prefix/);
   assert.match(await refused('watch.create', { key: 'a', rangeEnd: longKey }), /params\.rangeEnd/);
   const value = 'v'.repeat(requestBytesMax);
-  assert.match(await refused('kv.put', { key: 'k', value }), /have 1572865 bytes; .* 1572864/);
+  assert.match(await refused('kv.put', { key: 'k', value }), /total 1572865 bytes, .* 1572864/);
   await client.call('kv.put', { key: 'k'.repeat(keyBytesMax), value: '' });
   await client.call('kv.put', { key: 'k', value: value.slice(1) });
   await client.call('kv.put', { key: 'k', value: 'ü'.repeat(requestBytesMax / 2 - 1) });
@@ -123,7 +123,7 @@ test('[W-1] a binary frame closes the connection with 1003 and a reason', async 
   client.socket.send(Buffer.from('{}'));
   assert.deepEqual(await client.closed, {
     code: 1003,
-    reason: 'frames are JSON text, not binary',
+    reason: 'binary frames are not supported; send JSON in text frames',
   });
 });
 
@@ -191,7 +191,7 @@ test('[W-11] a client that does not answer pings is disconnected', async (t) => 
   const answering = await connect(t, open);
   const text = await textUntilClosed(socket);
   assert.match(text, /^HTTP\/1\.1 101/);
-  assert.match(text, /the client sent nothing for too long, not even a pong/);
+  assert.match(text, /idle timeout: the client did not respond to pings/);
   await answering.roundTrip();
 });
 
@@ -200,7 +200,7 @@ test('[W-12] a connection without a complete request is closed after a timeout, 
   const silent = textUntilClosed(await tcp(t, open));
   const half = await tcp(t, open);
   half.write('GET /version HT');
-  assert.match(await textUntilClosed(half), /the request timed out before it was complete/);
+  assert.match(await textUntilClosed(half), /timed out waiting for the rest of the request/);
   assert.equal(await silent, '');
 });
 
@@ -209,7 +209,7 @@ test('a request that is not HTTP gets status 400 with a reason', async (t) => {
   socket.write('\x16\x03\x01 hello\r\n\r\n');
   assert.match(
     await textUntilClosed(socket),
-    /HTTP\/1\.1 400 .*this is not an HTTP\/1\.1 request/s,
+    /HTTP\/1\.1 400 .*the request is not valid HTTP\/1\.1/s,
   );
 });
 
@@ -255,17 +255,20 @@ test('listening on a port in use fails with an error that names a remedy', async
   const { apis } = await openApis(t);
   const service = new MemberService({ store: new TestStore(), version: '0' });
   await assert.rejects(startApis({ service, listen: apis.address }), {
-    message: `${apis.address} is already in use; stop the process that listens there, or choose another address with --listen`,
+    message: `${apis.address} is already in use; stop the process that is listening on it, or choose another address with --listen`,
   });
 });
 
 test('listening on a malformed address fails with an example of a valid one', async () => {
   const service = new MemberService({ store: new TestStore(), version: '0' });
   for (const listen of ['2379', ':2379', '127.0.0.1', '::1:2379', '127.0.0.1:99999']) {
-    await assert.rejects(startApis({ service, listen }), /is not an address; .*127\.0\.0\.1:2379/);
+    await assert.rejects(
+      startApis({ service, listen }),
+      /is not a valid address; .*127\.0\.0\.1:2379/,
+    );
   }
   await assert.rejects(
     startApis({ service, listen: '192.0.2.1:0' }),
-    /not an address of this machine/,
+    /not a local address on this machine/,
   );
 });

@@ -36,10 +36,13 @@ test('[W-52] a stream watches several keys and prefixes', async (t) => {
   response.destroy();
   const message = async (query: string) =>
     (await http(apis, `/v1/watch?${query}`)).json.error.message;
-  assert.match(await message('key=a&key=c&rangeEnd=b'), /rangeEnd needs a single key/);
-  assert.match(await message('prefix=a&startRevision=1&startRevision=2'), /is repeated/);
+  assert.match(await message('key=a&key=c&rangeEnd=b'), /rangeEnd requires exactly one key/);
+  assert.match(
+    await message('prefix=a&startRevision=1&startRevision=2'),
+    /may be specified only once/,
+  );
   const many = Array.from({ length: 65 }, (_, n) => `key=${n}`).join('&');
-  assert.match(await message(many), /must have 1 to 64 selectors; got 65/);
+  assert.match(await message(many), /must contain between 1 and 64 selectors; got 65/);
 });
 
 test('[W-52] a browser that resumes before the compacted revision gets all current values and further events', async (t) => {
@@ -161,7 +164,7 @@ test('[W-52] with initial, a stream starts with the current values, and resumes 
   assert.equal(JSON.parse((await eventsOf(replaced).next()).value.data).reset, 'replaced');
   replaced.destroy();
   const refused = await http(apis, '/v1/watch?key=a&initial&startRevision=2');
-  assert.match(refused.json.error.message, /exclude each other/);
+  assert.match(refused.json.error.message, /are mutually exclusive/);
   apis.store.hasLeader = false;
   assert.equal((await http(apis, '/v1/watch?key=a&initial')).status, 503);
 });

@@ -94,7 +94,7 @@ test('[W-51] the raw path is decoded once and not normalised', async (t) => {
   }
   const { status, json } = await http(apis, '/v1/kv/100%');
   assert.equal(status, 400);
-  assert.match(json.error.message, /write a literal % as %25/);
+  assert.match(json.error.message, /encode a literal % as %25/);
 });
 
 test('[W-51] a missing key gets status 404, and an empty key gets status 400', async (t) => {
@@ -124,9 +124,9 @@ test('[W-51] query parameters are checked as strictly as JSON parameters', async
   const message = async (path: string) => (await http(apis, path)).json.error.message;
   assert.match(await message('/v1/kv/a?limt=1'), /params\.limt is not .*did you mean limit\?/);
   assert.match(await message('/v1/kv/a?limit=ten'), /limit must be a whole number.*"ten"/);
-  assert.match(await message('/v1/kv/a?limit=1&limit=2'), /limit is repeated/);
+  assert.match(await message('/v1/kv/a?limit=1&limit=2'), /limit may be specified only once/);
   assert.match(await message('/v1/kv/a?serializable=maybe'), /true or false/);
-  assert.match(await message('/v1/kv/a?prefix=b'), /put the prefix into the path/);
+  assert.match(await message('/v1/kv/a?prefix=b'), /put the prefix in the path/);
   assert.match(await message('/v1/watch?prefx=a'), /did you mean prefix\?/);
 });
 
@@ -178,7 +178,7 @@ test('[W-52] Last-Event-ID resumes a watch at the next revision', async (t) => {
   assert.deepEqual(ids, ['2', '3', '4']);
   response.destroy();
   const bad = await http(apis, '/v1/watch?key=a', { headers: { 'last-event-id': 'x' } });
-  assert.match(bad.json.error.message, /Last-Event-ID must be the id of an event.*"x"/);
+  assert.match(bad.json.error.message, /Last-Event-ID must be an event ID.*"x"/);
 });
 
 test('[W-52] a canceled watch sends the reason and the revision to resume from, then closes the stream', async (t) => {
@@ -330,7 +330,7 @@ test('[W-13] stop cancels watches, finishes running requests and refuses new con
   await assert.rejects(http(apis, '/version'), { code: 'ECONNREFUSED' });
   apis.store.release();
   assert.equal((await client.answer(call)).result.header.revision, 2);
-  assert.deepEqual(await client.closed, { code: 1001, reason: 'the member is stopping' });
+  assert.deepEqual(await client.closed, { code: 1001, reason: 'the member is shutting down' });
   const { status, headers } = await slow;
   assert.deepEqual([status, headers.connection], [200, 'close']);
   await stopped;

@@ -149,7 +149,7 @@ throughEveryApi((scenario) => {
     assert.equal(error.data.compactRevision, 500);
     await refuses(api, 'kv.compact', { revision: 2 ** 52 + 1, advance: true }, [
       'invalid_params',
-      `a revision may be advanced to at most 2^52; got ${2 ** 52 + 1}`,
+      `the revision cannot be advanced beyond 2^52; got ${2 ** 52 + 1}`,
     ]);
   });
 

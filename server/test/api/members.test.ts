@@ -63,7 +63,7 @@ throughEveryApi((scenario) => {
     ]) {
       await refuses(api, 'cluster.memberAdd', { peerAddress: bad }, [
         'invalid_peer_address',
-        `etcdserver: given member URLs are invalid; ${JSON.stringify(bad)} is not host:port`,
+        `etcdserver: given member URLs are invalid; ${JSON.stringify(bad)} is not a peer address (host:port)`,
       ]);
     }
     await refuses(api, 'cluster.memberAdd', {}, [

@@ -56,7 +56,7 @@ test('[W-53] only a plaintext GET of keys needs a known host name', async (t) =>
   }
   assert.equal(
     await ask(host, '/v1/kv/a'),
-    'the host name "lb.example" is unknown to this member; allow it with --host-whitelist, or use TLS',
+    'this member does not recognize the host name "lb.example"; add it to --host-whitelist, or use TLS',
   );
   for (const path of ['/health', '/readyz?verbose', '/livez', '/metrics', '/version']) {
     assert.equal(await ask(host, path), 200, path);
@@ -68,7 +68,10 @@ test('[W-53] only a plaintext GET of keys needs a known host name', async (t) =>
   await (await connect(t, apis, { headers: { host } })).roundTrip();
   assert.equal(await ask('store.example:9', '/v1/kv/?prefix'), 200);
   // A page can set this header too, and a member without authentication does not verify it.
-  assert.match(await ask(host, '/v1/kv/?prefix', 'GET', 'Bearer x'), /unknown to this member/);
+  assert.match(
+    await ask(host, '/v1/kv/?prefix', 'GET', 'Bearer x'),
+    /does not recognize the host name/,
+  );
 });
 
 test('[W-53] an allowed origin is accepted and gets CORS headers', async (t) => {

@@ -72,6 +72,6 @@ describe('the schemas of a member', () => {
       await member.client.txn({ success, large: true }, patient);
     }
     await set('full/', { additionalProperties: { items: { required: ['a'] } } });
-    await assert.rejects(member.client.put('full/more', '[]', patient), /can have 10000 keys/);
+    await assert.rejects(member.client.put('full/more', '[]', patient), /is limited to 10000 keys/);
   });
 });

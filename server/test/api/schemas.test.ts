@@ -112,7 +112,7 @@ test('a schema must be valid and match the present keys, and ends with its key',
   );
   await assert.rejects(
     client.put('app/db/port', '10000'),
-    violation(/schema of app\/db\/ .* <= 9999/),
+    violation(/failed for app\/db\/: .* <= 9999/),
   );
   await client.delete({ prefix: '.lockstep-schema/' });
   await client.put('app/db/port', 'anything');
@@ -137,7 +137,10 @@ test('after the end of a lease has left a document invalid, writes pass that mak
   await client.put('app/db/host', 'db-2', { lease });
   await client.leases.revoke(lease);
   await client.put('app/other', '1');
-  await assert.rejects(client.put('app/other', 'x'), violation(/violated: app\/other [^;]*$/));
+  await assert.rejects(
+    client.put('app/other', 'x'),
+    violation(/failed for app\/: app\/other [^;]*$/),
+  );
   await assert.rejects(client.put('app/db/host', '1'), violation(/host must be string/));
   await assert.rejects(
     client.put(schemaKey, JSON.stringify({ properties: { db } })),
@@ -222,7 +225,10 @@ test('a user who may write the keys is checked, and cannot change their schema',
 
 test('setting a schema needs the right to read its whole prefix', async (t) => {
   const ada = await withUser(t, {}, { '.lockstep-schema/': 'write', 'app/team/': 'read' });
-  const denied = { code: 'permission_denied', message: /right to read all keys of its prefix/ };
+  const denied = {
+    code: 'permission_denied',
+    message: /permission to read all keys under its prefix/,
+  };
   const probe = op.put(schemaKey, '{"additionalProperties": false}');
   await assert.rejects(ada.put(schemaKey, '{"additionalProperties": false}'), denied);
   await assert.rejects(ada.txn({ failure: [op.txn({ success: [probe] })] }), denied);
@@ -240,10 +246,12 @@ test('a refusal names only keys that the user may read or has written', async (t
   const ada = await withUser(t, schema, { 'app/team/': 'readwrite', 'app/hr/tokens/': 'read' });
   await assert.rejects(
     ada.put('app/team/b', '1'),
-    violation(/violated: keys that this user may not read would not match it$/),
+    violation(
+      /failed for \S+: the keys that would violate the schema are not readable by this user$/,
+    ),
   );
   await assert.rejects(
     ada.put('app/team/b', 'x'),
-    violation(/violated: app\/team\/b must be [^;]*$/),
+    violation(/failed for app\/: app\/team\/b must be [^;]*$/),
   );
 });

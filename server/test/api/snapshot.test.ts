@@ -30,7 +30,7 @@ test('[W-56] without a leader only a serializable snapshot succeeds', async (t) 
   const other = await http(apis, '/v1/snapshot?serial');
   assert.match(
     other.json.error.message,
-    /\/v1\/snapshot accepts serializable=true and confirms=true/,
+    /\/v1\/snapshot accepts only serializable=true and confirms=true/,
   );
   assert.equal((await http(apis, '/v1/snapshot', { method: 'POST' })).headers.allow, 'GET, HEAD');
 });

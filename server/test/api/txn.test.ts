@@ -220,7 +220,7 @@ throughEveryApi((scenario) => {
       const reads = [{ range: { prefix: '' } }];
       await refuses(api, 'kv.txn', { success: reads }, [
         'answer_too_large',
-        'the answer has 3 keys',
+        'the response (3 keys',
       ]);
       const { results } = await call('kv.txn', {
         success: [...reads, { deleteRange: { prefix: '', prevKv: true } }],

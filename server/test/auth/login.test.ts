@@ -127,7 +127,7 @@ describe('[W-104] a login', () => {
     for (const params of [{}, { name: 'ada' }, { password: 'a' }, { name: 'ada', token: 't' }]) {
       await assert.rejects(async () => rig.api.call('auth.login', params, { caller: anyone }), {
         code: 'invalid_params',
-        message: /name and password, or only token/,
+        message: /name and password, or token alone/,
       });
     }
   });
@@ -243,7 +243,7 @@ test('user names, role names and passwords over their limits are refused with th
   await refuses(
     'auth.userAdd',
     { name: 'ada', password: long },
-    { code: 'invalid_params', message: /74 bytes; bcrypt uses only the first 72/ },
+    { code: 'invalid_params', message: /74 bytes long, but bcrypt uses only the first 72/ },
   );
   const name = 'n'.repeat(1025);
   const tooLong = { code: 'invalid_params', message: /1024 characters/ };

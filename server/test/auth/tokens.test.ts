@@ -127,18 +127,18 @@ describe('a JWT', () => {
   test('an invalid token setting is refused with a valid alternative', async () => {
     for (const [bad, message] of [
       ['oauth', /must be simple, or jwt/],
-      ['simple,ttl=5m', /simple takes no options/],
-      ['jwt', /needs sign-method=/],
+      ['simple,ttl=5m', /simple tokens take no options/],
+      ['jwt', /requires sign-method=/],
       ['jwt,sign-method=none', /one of HS256, /],
-      ['jwt,sign-method=HS256', /set priv-key= to its file/],
-      ['jwt,sign-method=RS256', /needs pub-key=/],
-      [`jwt,sign-method=RS256,priv-key=${folder}/none`, /cannot read the file of priv-key: ENOENT/],
-      [`jwt,sign-method=RS256,priv-key=${folder}/hmac`, /priv-key is not a key in PEM/],
+      ['jwt,sign-method=HS256', /set priv-key= to the file that contains it/],
+      ['jwt,sign-method=RS256', /requires pub-key=/],
+      [`jwt,sign-method=RS256,priv-key=${folder}/none`, /cannot read the priv-key file: ENOENT/],
+      [`jwt,sign-method=RS256,priv-key=${folder}/hmac`, /priv-key is not a valid PEM key/],
       [`jwt,sign-method=RS256,pub-key=${folder}/EdDSA.pub`, /type ed25519, which RS256 does not/],
       [`jwt,sign-method=ES256,pub-key=${folder}/ES384.pub`, /ec \(secp384r1\), which ES256/],
-      [`${spec('RS256', 'RS256')}x`, /ttl must be a duration of at least a second/],
+      [`${spec('RS256', 'RS256')}x`, /ttl must be a duration of at least one second/],
       [spec('ES256', 'ES256').replace('ES256.pub', 'other.pub'), /does not match priv-key/],
-      ['jwt,sing-method=RS256', /jwt takes sign-method=, pub-key=/],
+      ['jwt,sing-method=RS256', /jwt accepts the options sign-method=, pub-key=/],
     ] as const) {
       await assert.rejects(open(bad), message, bad);
     }
@@ -158,5 +158,5 @@ test('passwords are hashed with bcrypt at cost 10 in a worker thread', async () 
   ]);
   assert.deepEqual(outcomes, [true, false, true, false]);
   const unfinished = credentials.matches('pässword', hash);
-  await Promise.all([assert.rejects(unfinished, /stopping/), credentials.close()]);
+  await Promise.all([assert.rejects(unfinished, /shutting down/), credentials.close()]);
 });

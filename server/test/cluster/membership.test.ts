@@ -361,12 +361,15 @@ test('a member that cannot join stops with the reason: it was not added, or no m
   await cluster.advanceUntil(() => stranger.stoppedBy !== undefined);
   assert.match(
     stranger.stoppedBy?.message ?? '',
-    /no member was added with the address d\.test:2380.*lockstep member add d --peer-address d\.test:2380/,
+    /no member has been added with the address d\.test:2380.*lockstep member add d --peer-address d\.test:2380/,
   );
   for (const name of ['a', 'b', 'c']) cluster.pause(name);
   const lonely = cluster.join('e');
   await cluster.advanceUntil(() => lonely.stoppedBy !== undefined);
-  assert.match(lonely.stoppedBy?.message ?? '', /e cannot join the cluster: no member answered/);
+  assert.match(
+    lonely.stoppedBy?.message ?? '',
+    /e cannot join the cluster because no member responded/,
+  );
 });
 
 test('an added member is promoted even if the leader crashes and all members restart', async (t) => {

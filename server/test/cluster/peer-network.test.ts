@@ -165,7 +165,11 @@ test('a frame that arrives in several parts is reassembled', () =>
   }));
 
 for (const [what, bytes, reason] of [
-  ['a damaged frame', framed(Uint8Array.of(1, 2, 3), 5), /a received frame has a wrong checksum/],
+  [
+    'a damaged frame',
+    framed(Uint8Array.of(1, 2, 3), 5),
+    /received a frame with an invalid checksum/,
+  ],
   [
     'an oversize frame',
     framed(new Uint8Array(2000)),
@@ -241,7 +245,7 @@ test('an incoming link without a frame is closed after the timeout', () =>
       const { other } = await connected(pair);
       const socket = raw(pair.port);
       await closeOf(socket);
-      await pair.accepted.at(-1)?.handler.untilEvent(/closed: no frame within 50 ms/);
+      await pair.accepted.at(-1)?.handler.untilEvent(/closed: no data received within 50 ms/);
       assert.ok(!other.handler.events.some((event) => event.startsWith('closed')));
     },
     { silenceMsMax: 50 },

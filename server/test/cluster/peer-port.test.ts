@@ -95,7 +95,7 @@ for (const [kind, isSecure] of [
     await grow();
     rmSync(dataDir, { recursive: true });
     const started = start().then((member) => member.close());
-    await assert.rejects(started, /a has no data and would begin a second store/);
+    await assert.rejects(started, /a has no data, and starting it would cause split brain/);
   });
 }
 
@@ -104,7 +104,10 @@ test('a restored member without a peer setting begins no second store', limit, a
   await grow();
   await restore();
   const started = start({ dataDir }).then((member) => member.close());
-  await assert.rejects(started, /a was restored or recovered, and would begin a second store/);
+  await assert.rejects(
+    started,
+    /a was restored or recovered, and starting it would cause split brain/,
+  );
 });
 
 for (const kind of ['new', 'restored']) {
@@ -113,7 +116,7 @@ for (const kind of ['new', 'restored']) {
     if (kind === 'restored') await restore();
     await using _member = await start();
     assert.equal(await isOnNetwork(), false);
-    assert.doesNotMatch(warnings.join(), /has no TLS/);
+    assert.doesNotMatch(warnings.join(), /does not use TLS/);
     await using client = open();
     const members = new Members(client);
     await assert.rejects(members.add({ peerAddress: otherPeer }), /Restart it with --peer-listen/);
@@ -127,7 +130,7 @@ test('a member with TLS and with peers keeps its peer port on the network', limi
   warnings.length = 0;
   await using _member = await start();
   assert.equal(await isOnNetwork(), true);
-  assert.match(warnings.join(), /the peer port 0\.0\.0\.0:\d+ has no TLS/);
+  assert.match(warnings.join(), /the peer port 0\.0\.0\.0:\d+ does not use TLS/);
   await using client = open();
   await client.put('needs', 'both');
 });

@@ -55,7 +55,7 @@ for (const seed of seedsToRun([1, 2, 3, 4, 5, 6, 7, 8], 4)) {
     assert.deepEqual(discards(), []);
     for (const member of cluster.members.filter(({ stoppedBy }) => stoppedBy !== undefined)) {
       assert.ok(small.includes(member), `${member.name} had room`);
-      assert.match(`${member.stoppedBy?.message}`, /free (disk|some) space/);
+      assert.match(`${member.stoppedBy?.message}`, /[Ff]ree up (disk|some) space/);
     }
   });
 
@@ -71,9 +71,12 @@ for (const seed of seedsToRun([1, 2, 3, 4, 5, 6, 7, 8], 4)) {
     assert.deepEqual(stopped, []);
     const left = await versions();
     assert.ok(left > 1 && left < writes, `${left} versions`);
-    assert.match(discards()[0] ?? '', /the disks of \w, \w/);
+    assert.match(discards()[0] ?? '', /\w, \w ran low on disk space/);
     const problems = await Promise.all(cluster.members.map(problemsOf));
-    assert.match(problems.join(), /history was discarded early.* the disks of/);
+    assert.match(
+      problems.join(),
+      /history was compacted early because .*, .* ran low on disk space/,
+    );
   });
 }
 
@@ -83,9 +86,9 @@ test('a member that alone lacks room says so, stops, and returns with all histor
   assert.ok(small !== undefined, 'a follower');
   small.disk.capacityBytes = 2_500_000;
   await write(45);
-  assert.match(await problemsOf(small), /too little room for the keys and their history/);
+  assert.match(await problemsOf(small), /not have enough space for the keys and their history/);
   await write(writes - 45);
-  assert.match(`${small.stoppedBy?.message}`, /free (disk|some) space/);
+  assert.match(`${small.stoppedBy?.message}`, /[Ff]ree up (disk|some) space/);
   small.disk.capacityBytes = Infinity;
   small.restart();
   await cluster.advance(5_000);
@@ -115,7 +118,10 @@ test('a new member with a small disk costs no history, and votes when it has roo
   await cluster.advance(20_000);
   assert.equal(await versions(), 50);
   assert.equal(await learners(), 1);
-  assert.match(await problemsOf(cluster.member('a')), /b stays a learner, because its disk/);
+  assert.match(
+    await problemsOf(cluster.member('a')),
+    /b cannot be promoted from learner because .* enough disk space/,
+  );
   disk.capacityBytes = Infinity;
   await cluster.advance(20_000);
   assert.equal(await learners(), 0);

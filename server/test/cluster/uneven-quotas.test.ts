@@ -70,7 +70,7 @@ for (const role of ['follower', 'leader']) {
       if (role === 'leader')
         await new Maintenance(client).moveLeader((await statusOf(own)).header.memberId);
       await until(async () =>
-        /more than the quota of this member, 1\.0 MiB/.test((await statusOf(own)).errors.join()),
+        /exceeds this member's quota of 1\.0 MiB/.test((await statusOf(own)).errors.join()),
       );
       await putTwoQuotas(own);
       const { compactRevision, alarms } = await statusOf(own);
@@ -94,11 +94,11 @@ test('a large leader accepts no more keys than a majority can hold', limit, asyn
   assert(stateBytes < quotaBytes + 2 * value.length);
   assert.match(
     errors.join('\n'),
-    /alarm nospace of member (m[12])\n.* quota of member \1, 1\.0 MiB/,
+    /nospace alarm on member (m[12])\n.* 1\.0 MiB quota on member \1/,
   );
 
   await smallest[Symbol.asyncDispose]();
-  await until(async () => /no link to m2/.test((await statusOf(client)).errors.join()));
+  await until(async () => /not connected to m2/.test((await statusOf(client)).errors.join()));
   await assert.rejects(client.put('one', value), NoSpaceError, 'the member may come back');
 
   await using _larger = await start(2, follower);
@@ -118,7 +118,10 @@ test('a new member with too small a quota costs neither writes nor history', lim
     await untilJoined(learner);
     await client.put('key/0', value);
     await assert.rejects(members.promote(member.memberId), { code: 'learner_not_ready' });
-    assert.match((await statusOf(client)).errors.join(), /m1 stays a learner.* 1\.0 MiB/);
+    assert.match(
+      (await statusOf(client)).errors.join(),
+      /m1 cannot be promoted from learner.* 1\.0 MiB/,
+    );
   }
   await using larger = await start(1, follower);
   await using reader = clientOf(larger);
@@ -145,6 +148,6 @@ test(
     }
     const { alarms, errors } = await statusOf(client);
     assert.deepEqual(alarms, []);
-    assert.match(errors.join(), /history was discarded early.* the quotas of m1, m2/);
+    assert.match(errors.join(), /history was compacted early because m1, m2 ran low on quota/);
   },
 );

@@ -142,7 +142,7 @@ test('a call without a response ends after its time limit', async (t) => {
   const call = client.callEncoded(put, new Uint8Array(), { timeoutMs: 5 });
   await assert.rejects(call, {
     code: grpcCodes.deadlineExceeded,
-    message: 'no answer within 5 ms',
+    message: 'no response within 5 ms',
   });
 });
 

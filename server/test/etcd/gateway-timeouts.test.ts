@@ -97,7 +97,7 @@ test('a stream stays open while the client sends requests, and closes after the 
   await renewals.has('"ID":"5"');
   const late = new Wire(t, apis).ask('/v1/kv.put', {});
   await late.closed;
-  assert.match(late.text, /^HTTP\/1\.1 400 .*the request timed out before it was complete/s);
+  assert.match(late.text, /^HTTP\/1\.1 400 .*timed out waiting for the rest of the request/s);
   renewals.say('{"ID":"6"}');
   await renewals.has('"ID":"6"');
   await post(apis, '/v3/kv/put', { key: 'YQ==' });

@@ -133,7 +133,7 @@ test('an invalid request gets status 400, 404 or 405 with a reason', async (t) =
   const apis = await openApis(t);
   const rows: readonly [path: string, body: string, status: number, reason: RegExp][] = [
     ['/v3/kv/range', '{"key":', 400, /unexpected EOF/],
-    ['/v3/kv/range', '{"key":}', 400, /the body is not JSON/],
+    ['/v3/kv/range', '{"key":}', 400, /the request body is not valid JSON/],
     ['/v3/kv/range', 'key=YQ', 400, /a request must be a JSON object.*got "key=YQ"/],
     ['/v3/kv/range', '[]', 400, /must be a JSON object/],
     ['/v3/kv/range', '{"key":"a!"}', 400, /invalid base64/],
@@ -169,7 +169,7 @@ test('a body over the size limit is refused, and the connection can still be use
   const large = { key: 'YQ==', value: 'A'.repeat(5 * 1024 * 1024) };
   const { status, json } = await post(apis, '/v3/kv/put', large);
   assert.deepEqual([status, json.code], [429, 8]);
-  assert.match(json.error, /may have at most 4194304 bytes of JSON/);
+  assert.match(json.error, /JSON request exceeds the limit of 4194304 bytes/);
   // The gateway accepts the JSON, but the store refuses the request.
   const value = { key: 'YQ==', value: 'A'.repeat(2_200_000) };
   const tooLarge = await post(apis, '/v3/kv/put', value);
@@ -359,5 +359,5 @@ test('a gateway says where to send a downgrade', async (t) => {
   };
   assert.equal(await messageOf({}), 'Lockstep does not support downgrades');
   const gateway = { isGateway: true, advertise: '127.0.0.1:2379' };
-  assert.match(await messageOf(gateway), /send the request to a member of the etcd cluster/);
+  assert.match(await messageOf(gateway), /send the request directly to an etcd member/);
 });

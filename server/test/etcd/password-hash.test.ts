@@ -33,15 +33,15 @@ test('a user can be created with a bcrypt hash over gRPC, the JSON gateway and H
 
   assert.deepEqual(await add('root', base64(hash)), [0, '']);
   for (const [name, given, sentence] of [
-    ['a hash as it is', hash, /hashedPassword must be a bcrypt hash in base64/],
-    ['no hash', base64('secret'), /hashedPassword must be a bcrypt hash in base64/],
-    ['a part of one', base64(hash.slice(0, -1)), /has 60 characters/],
+    ['a hash as it is', hash, /hashedPassword must be a base64-encoded bcrypt hash/],
+    ['no hash', base64('secret'), /hashedPassword must be a base64-encoded bcrypt hash/],
+    ['a part of one', base64(hash.slice(0, -1)), /expected 60 characters/],
     [
       'a weak one',
       base64(weak),
-      /has cost 4; it must be from 10 to 14: a lower one is too easy to guess/,
+      /cost of 4, but the cost must be between 10 and 14 \(a lower cost is too easy to crack/,
     ],
-    ['a slow one', base64(hash.replace('$10$', '$31$')), /has cost 31.*would take too long/],
+    ['a slow one', base64(hash.replace('$10$', '$31$')), /cost of 31.*makes logins too slow/],
   ] as const) {
     const [code, message] = await add('eve', given);
     assert.equal(code, 3, name);
@@ -51,7 +51,7 @@ test('a user can be created with a bcrypt hash over gRPC, the JSON gateway and H
   const [http] = await post('/v1/auth.userAdd', { name: 'bob', passwordHash: hash });
   const both = { name: 'eve', passwordHash: hash, password };
   assert.deepEqual([json, http], [200, 200]);
-  assert.match((await post('/v1/auth.userAdd', both))[1], /exclude each other/);
+  assert.match((await post('/v1/auth.userAdd', both))[1], /are mutually exclusive/);
   await client.call(method.userGrantRole, { user: 'root', role: 'root' });
   assert.equal((await client.call(method.authEnable, {})).code, 0);
 

@@ -140,7 +140,10 @@ test('a list or text whose length exceeds the remaining bytes is refused before 
   const revoked = count([1, 7]);
   assert.throws(() => decodeCommand(revoked), /a list is longer than the record/);
   const long = new Writer(200_000).text('x'.repeat(100_000)).finish();
-  assert.throws(() => new Reader(long).text(), /a text has 100000 characters, over the limit of/);
+  assert.throws(
+    () => new Reader(long).text(),
+    /a string of 100000 characters exceeds the limit of/,
+  );
   const wide = new Writer().number(1).number(0x1_0000).finish();
   assert.throws(() => new Reader(wide).text(), /invalid character/);
 });

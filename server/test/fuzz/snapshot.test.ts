@@ -179,7 +179,7 @@ test('a damaged identity file is refused with its name, or has the same content 
       assert.deepEqual(found, { identity, complete: true });
     } catch (error) {
       assert.ok(error instanceof DataDirectoryError, `${error}`);
-      assert.match(error.message, /identity\.json|newer lockstep/);
+      assert.match(error.message, /identity\.json|newer version of Lockstep/);
       refused++;
     }
   });

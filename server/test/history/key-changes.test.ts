@@ -59,8 +59,8 @@ test('[W-51] invalid waits are refused, and a wait needs permission', async (t) 
     (await http(apis, `/v1/kv/a?${query}`)).json.error.message;
   assert.match(await refusal('changedSince=x'), /changedSince must be a whole number/);
   assert.match(await refusal('changedSince=1&waitSeconds=601'), /from 1 to 600; got "601"/);
-  assert.match(await refusal('waitSeconds=5'), /needs changedSince/);
-  assert.match(await refusal('changedSince=1&revision=1'), /exclude each other/);
+  assert.match(await refusal('waitSeconds=5'), /requires changedSince/);
+  assert.match(await refusal('changedSince=1&revision=1'), /are mutually exclusive/);
   enforceRights(apis.store);
   assert.equal((await http(apis, '/v1/kv/a?changedSince=1')).status, 401);
 });

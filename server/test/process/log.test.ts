@@ -14,7 +14,7 @@ test('an event is one line of JSON with time, level, member, event, fields and a
   const { log, lines } = logAt('info');
   log.member({
     name: 'became_leader',
-    sentence: 'became the leader of term 3',
+    sentence: 'became the leader for term 3',
     fields: { term: 3 },
   });
   const [line] = lines;
@@ -25,7 +25,7 @@ test('an event is one line of JSON with time, level, member, event, fields and a
     member: 'a',
     event: 'became_leader',
     term: 3,
-    msg: 'became the leader of term 3',
+    msg: 'became the leader for term 3',
   });
 });
 

@@ -51,8 +51,11 @@ test('lines above the limit are dropped, and their number is reported when the r
     'the first lines are complete and in order',
   );
   assert.ok(kept.length < 4000);
-  assert.equal(lost, `lost ${4000 - kept.length} nothing reads them`);
-  assert.match(errors.join(''), /lines of standard output are lost: nothing reads them/);
+  assert.equal(lost, `lost ${4000 - kept.length} the output is not being read`);
+  assert.match(
+    errors.join(''),
+    /dropping lines written to standard output: the output is not being read/,
+  );
   assert.equal(output.trimEnd().split('\n').length, kept.length + 1);
 });
 

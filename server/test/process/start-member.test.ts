@@ -68,11 +68,11 @@ test('a host that is not of this machine is reported with the option that has it
   const foreign = '192.0.2.1';
   await assert.rejects(
     startMember({ ...settings(t), listen: `${foreign}:2379` }),
-    /^Error: 192\.0\.2\.1:2379 is not an address of this machine; .* with --listen$/,
+    /^Error: 192\.0\.2\.1:2379 is not a local address on this machine; .* with --listen$/,
   );
   await assert.rejects(
     startMember({ ...settings(t), peerListen: `${foreign}:2380` }),
-    /^Error: 192\.0\.2\.1:2380 is not an address of this machine; .* with --peer-listen /,
+    /^Error: 192\.0\.2\.1:2380 is not a local address on this machine; .* with --peer-listen /,
   );
 });
 
@@ -103,19 +103,22 @@ test('an invalid option is reported by its name', async (t) => {
   assert.deepEqual(await problemsOf(unknown as StartOptions), [
     'there is no setting "listn"; did you mean "listen"?',
   ]);
-  assert.match((await problemsOf({ ...good, listen: '2379' })).join(), /^listen is not host:port/);
+  assert.match(
+    (await problemsOf({ ...good, listen: '2379' })).join(),
+    /^listen must be in the form host:port/,
+  );
   assert.match(
     (await problemsOf({ ...good, heartbeatMs: 100, electionMs: 200 })).join(),
     /^electionMs is 200; it must be at least 5 times heartbeatMs, so 500 or more$/,
   );
   assert.match(
     (await problemsOf({ ...good, name: 'a', initialCluster: { b: '127.0.0.1:1' } })).join(),
-    /^initialCluster does not name this member: name is "a", the cluster is b$/,
+    /^initialCluster does not include this member: name is "a", but the listed members are b$/,
   );
   assert.match((await problemsOf({ ...good, log: 'loud' as 'info' })).join(), /^logLevel must be/);
   assert.match(
     (await problemsOf({ ...good, log: { info: () => {} } as unknown as Logger })).join(),
-    /^log must be a logger with info, warn and error, or one of trace/,
+    /^log must be a logger with info, warn and error methods, or one of trace/,
   );
 });
 
@@ -128,7 +131,7 @@ test('a logger in the options gets the log events of the member', async (t) => {
   await using _ = await startMember({ ...settings(t), listen: '0.0.0.0:0', log });
   assert.match(
     said.join('\n'),
-    /"event":"configured".*listen is on all addresses, so advertise must be the address/,
+    /"event":"configured".*listen is a wildcard address, so advertise must be set to an address/,
   );
 });
 
@@ -166,7 +169,7 @@ test('a founding member keeps its data when its address or --initial-cluster cha
   const initialCluster = { a: 'there.test:1', b: 'b.test:1', c: 'c.test:1' };
   const { revision, warnings } = await keep({ ...moved, initialCluster });
   assert.equal(revision, 2);
-  assert.match(warnings, /was created with another --initial-cluster/);
+  assert.match(warnings, /ignoring --initial-cluster .* created with a different list/);
 });
 
 test('a founding member whose cluster never started can start with a corrected --initial-cluster', async (t) => {
@@ -186,7 +189,7 @@ test('a data directory of another member or token is refused, without advice to 
       assert.doesNotMatch(error.message, /empty/);
       return true;
     });
-  await refused({ name: 'b' }, /belongs to member a, but .* as member b/);
+  await refused({ name: 'b' }, /belongs to member a, but .* as b\./);
   const initialClusterToken = 'another';
   await refused({ initialClusterToken }, /the token lockstep, but .* with another/);
 });

@@ -54,7 +54,7 @@ for (const { kind, make } of diskKinds) {
     await put(disk, 'wal-0000000000000001.log', 'x');
     assert.throws(
       () => readDataDirectory(disk),
-      /contains files of a member .* but no identity\.json/,
+      /contains member data .* but identity\.json is missing/,
     );
   });
 
@@ -62,7 +62,7 @@ for (const { kind, make } of diskKinds) {
     await put(disk, identityFile, '{"format":7,"who":"knows"}');
     assert.throws(
       () => readDataDirectory(disk),
-      /written by a newer lockstep \(format 7; this build reads up to 1\): start the member with that build/,
+      /written by a newer version of Lockstep \(format 7; this build supports up to 1\)\. Start the member with that version/,
     );
   });
 
@@ -74,7 +74,7 @@ for (const { kind, make } of diskKinds) {
     const edits = ['', '{}', 'null', text.slice(0, -10), text.replace('"22"', '"23"')];
     for (const edited of [...edits, text.replace('"format": 1', '"format": 0')]) {
       await put(disk, identityFile, edited);
-      assert.throws(() => readDataDirectory(disk), /identity\.json is damaged or was edited/);
+      assert.throws(() => readDataDirectory(disk), /identity\.json is corrupt or has been edited/);
     }
   });
 }
@@ -86,11 +86,11 @@ test('a directory with another member name or token is refused with a hint; an u
   checkDataDirectory(disk, { name: 'a' }, { name: 'a', token: 'u' });
   assert.throws(
     () => checkDataDirectory(disk, identity, { name: 'b' }),
-    /\/data\/a belongs to member a, but this member was started as member b: use --name a, or/,
+    /\/data\/a belongs to member a, but this member was started as b\. Use --name a, or/,
   );
   assert.throws(
     () => checkDataDirectory(disk, identity, { name: 'a', token: 'u' }),
-    /the token t, but this member was started with u: use --initial-cluster-token t, or/,
+    /the token t, but this member was started with u\. Use --initial-cluster-token t, or/,
   );
 });
 

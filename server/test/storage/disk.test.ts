@@ -27,7 +27,10 @@ test('system disk: a path with a file as a directory is refused with a reason', 
   try {
     writeFileSync(join(root, 'file'), '');
     for (const path of [join(root, 'file'), join(root, 'file', 'below')]) {
-      assert.throws(() => new SystemDisk(path), /cannot be used.*a file and not a directory/);
+      assert.throws(
+        () => new SystemDisk(path),
+        /cannot use the data directory.*a file, not a directory/,
+      );
     }
   } finally {
     rmSync(root, { recursive: true });
@@ -39,7 +42,7 @@ test('system disk: a file name outside the directory is refused', () => {
   try {
     const disk = new SystemDisk(root);
     for (const name of ['../up', 'a/b', '..', '.']) {
-      assert.throws(() => disk.open(name, 'create'), /not the name of a file/);
+      assert.throws(() => disk.open(name, 'create'), /not a valid file name/);
     }
   } finally {
     rmSync(root, { recursive: true });

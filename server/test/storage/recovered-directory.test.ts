@@ -31,7 +31,7 @@ test('the next recovery reverts an interrupted one, and changes nothing else wit
       if (started instanceof Error) {
         assert.match(
           started.message,
-          /recovery .* was interrupted.*run "lockstep member recover" again/,
+          /recovery .* was interrupted.*Rerun "lockstep member recover"/,
           at,
         );
         refused.push(cut);
@@ -68,5 +68,8 @@ test('recovery refuses an empty directory', async (t) => {
   const { directory } = await savedState(t);
   const dataDir = join(directory, 'empty');
   mkdirSync(dataDir);
-  await assert.rejects(recoverMember({ dataDir, confirmed: true }), /is not the data directory of/);
+  await assert.rejects(
+    recoverMember({ dataDir, confirmed: true }),
+    /is not a member's data directory/,
+  );
 });

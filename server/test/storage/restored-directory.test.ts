@@ -81,7 +81,7 @@ test('an interrupted restore can be run again, and no member starts on its files
         refused++;
         await assert.rejects(
           withMember(dataDir, everything),
-          /restoring .* was interrupted: run "lockstep snapshot restore" again/,
+          /restore into .* was interrupted\. Run "lockstep snapshot restore" again/,
         );
       }
       assert.equal((await restore()).keys, 3, `cut off at change ${cut}`);
@@ -122,7 +122,7 @@ test('a restore for a name outside the initial cluster is refused and creates no
   const dataDir = join(directory, 'target');
   await assert.rejects(
     restoreBackup({ ...alone, file, dataDir, name: 'b' }),
-    /the initial cluster has no member "b": it must be one of default$/,
+    /the initial cluster has no member named "b"; valid names are default$/,
   );
   assert.equal(readdirSync(directory).includes('target'), false);
 });
@@ -139,10 +139,10 @@ test('restores in place keep the old files, and with the clock their revisions r
   const second = await restoreAt(Date.UTC(2030, 0) + 1_500);
   assert.equal(second.revision - first.revision, 1.5 * 65_536);
   assert.notEqual(second.clusterId, first.clusterId);
-  await assert.rejects(restoreAt(0), /the clock \(1970.*correct the clock/);
+  await assert.rejects(restoreAt(0), /the system clock \(1970.*Fix the clock/);
   await assert.rejects(
     restoreBackup({ ...options, dataDir: `${dataDir}-new` }),
-    /cannot agree on a time/,
+    /each separately restored member a different revision/,
   );
   assert.deepEqual(
     readdirSync(dataDir).filter((name) => name.startsWith('old')),

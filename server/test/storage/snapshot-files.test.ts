@@ -125,7 +125,7 @@ for (const { kind, make } of diskKinds) {
     const given = files.create(metaOf(5));
     const write = finished((done) => given.write(chunk(1, chunkBytesMax), done));
     given.abort();
-    await assert.rejects(write, /cancelled/);
+    await assert.rejects(write, /canceled/);
     assert.deepEqual(disk.list(), []);
     const left = files.create(metaOf(6));
     await finished((done) => left.write(chunk(1, chunkBytesMax), done));

@@ -95,7 +95,7 @@ for (const operation of ['write', 'sync'] as const) {
     assert.equal(bench.failures.length, 1);
     assert.match(
       String(bench.failures[0]),
-      /wal-0000000000000001\.log.*It is unknown which writes are durable/,
+      /wal-0000000000000001\.log.*cannot tell which writes reached the disk/,
     );
     assert.deepEqual(bench.disk.counts, counts);
     let closed = false;
@@ -120,7 +120,10 @@ test('a full disk stops the log with a clear error, and keeps all acknowledged e
   }
   assert.ok(last > 40, 'the prepared segment was used');
   assert.equal(bench.failures.length, 1);
-  assert.match(String(bench.failures[0]), /cannot be prepared \(ENOSPC.*free disk space/);
+  assert.match(
+    String(bench.failures[0]),
+    /cannot allocate the next log segment .* \(ENOSPC.*Free up disk space/,
+  );
   bench.disk.capacityBytes = Number.POSITIVE_INFINITY;
   bench.disk.crash();
   const recovered = bench.open();
@@ -132,7 +135,7 @@ test('a full disk is only a warning while the prepared segment lasts', () => {
   const wal = bench.create();
   bench.disk.capacityBytes = bench.disk.usedBytes();
   for (let index = 1; index <= 40; index++) bench.append(wal, [entryOf(index, 1, 100)]);
-  assert.match(wal.warning ?? '', /cannot be prepared/);
+  assert.match(wal.warning ?? '', /cannot allocate the next log segment/);
   bench.disk.capacityBytes = Number.POSITIVE_INFINITY;
   for (let index = 41; index <= 100; index++) bench.append(wal, [entryOf(index, 1, 100)]);
   assert.equal(wal.warning, undefined);

@@ -93,7 +93,7 @@ for (const { kind, make } of diskKinds) {
     await closed(recovered.wal);
     await assert.rejects(openLog(reopen(), { snapshot: { index: 10, term: 1 } }), {
       name: 'CorruptionError',
-      message: /the newest valid snapshot ends at entry 10: the entries in between are missing/,
+      message: /the newest valid snapshot ends at entry 10, so the entries in between are missing/,
     });
   });
 
@@ -155,7 +155,10 @@ for (const { kind, make } of diskKinds) {
   });
 
   claim('a missing log is refused', async ({ disk }) => {
-    await assert.rejects(openLog(disk), { name: 'DataDirectoryError', message: /contains no log/ });
+    await assert.rejects(openLog(disk), {
+      name: 'DataDirectoryError',
+      message: /log files \(wal-\*\.log\) are missing/,
+    });
   });
 
   claim('close() finishes pending appends', async ({ disk, reopen }) => {

@@ -153,7 +153,7 @@ test('a process exits after its clusters are closed, even with pending calls', a
   assert.equal(code, 0);
   const [put, advance, active] = out.split('\n');
   assert.match(`${put}`, /^AmbiguousError: /);
-  assert.equal(advance, 'Error: the cluster is closed, so its time cannot advance');
+  assert.equal(advance, 'Error: cannot advance time because the cluster is closed');
   assert.equal(active, '');
 });
 

@@ -314,7 +314,7 @@ test('stop() times out when a client does not read, and refuses a paused member'
   await cluster.stop(first.name);
   assert.equal(cluster.now - before, 5_000);
   second.pause();
-  await assert.rejects(cluster.stop(second.name), /"b" is paused and cannot stop/);
+  await assert.rejects(cluster.stop(second.name), /"b" is paused and cannot be stopped/);
 });
 
 test('jumpWallClock changes the wall clock, not the virtual time', async (t) => {
@@ -377,21 +377,21 @@ test('invalid options and member names are refused with a reason', async (t) => 
       return true;
     });
   };
-  await refused({ members: 6 }, /members must be a whole number from 1 to 5 \(given: 6\)/);
+  await refused({ members: 6 }, /members must be a whole number from 1 to 5 \(got 6\)/);
   await refused({ seed: 0.5 }, /seed must be a whole number/);
-  await refused({ member: 3 }, /unknown option "member"; use members, seed/);
+  await refused({ member: 3 }, /unknown option "member"; valid options are members, seed/);
   await refused({ settings: { electionMs: 10 } }, /electionMs must be a whole number from 50/);
   await refused({ settings: { electonMs: 10 } }, /did you mean "electionMs"/);
   const cluster = await start(t, { members: 2 });
   assert.throws(() => cluster.kill('z'), /unknown member "z"; use one of a, b/);
-  assert.throws(() => cluster.partition('a', ['b', 'a']), /"a" is in two groups/);
+  assert.throws(() => cluster.partition('a', ['b', 'a']), /"a" appears in more than one group/);
   await assert.rejects(
     cluster.advance(-1),
-    /advance\(-1\): the duration must be 0 or more milliseconds/,
+    /advance\(-1\): the duration must be a non-negative number of milliseconds/,
   );
   await assert.rejects(
     cluster.advanceUntil(() => false, 500),
-    /within 500 virtual milliseconds/,
+    /within 500 ms of virtual time/,
   );
   await cluster.close();
   assert.throws(() => cluster.client(), /the cluster is closed/);
@@ -406,5 +406,5 @@ test('advance() fails with a reason when a loop never waits for the clock', asyn
     for (;;) await client.put('a', '1');
   })();
   working.catch(() => {});
-  await assert.rejects(cluster.advance(1), /loops without waiting/);
+  await assert.rejects(cluster.advance(1), /looping without waiting/);
 });

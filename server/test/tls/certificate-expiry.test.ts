@@ -22,12 +22,12 @@ test('a running member warns once a day of a certificate that expires soon', asy
   assert.equal(warned.length, 1);
   assert.match(
     warned[0] ?? '',
-    /server\.pem expires on .*: replace the file \(no restart needed\)/,
+    /server\.pem expires on .*; replace the file \(no restart needed\)/,
   );
   t.mock.timers.reset();
   after(t, 61);
   await identity.check();
-  assert.match(warned[1] ?? '', /server\.pem has expired: it was valid until/);
+  assert.match(warned[1] ?? '', /server\.pem expired on/);
 });
 
 test('a certificate with a short validity is reported in its last quarter', async (t) => {

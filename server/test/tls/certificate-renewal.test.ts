@@ -48,7 +48,10 @@ test('a certificate for another host replaces only one that has expired', async 
   const { cert, renew, inUse, warned } = await opened(t, { validTo: inDays(20) });
   const other = renew({ hosts: ['b.example'], validTo: inDays(60) });
   assert.deepEqual(await inUse(), [cert, cert]);
-  assert.match(warned.join(), /stays in use.* is for DNS:b\.example, but others connect to 127/);
+  assert.match(
+    warned.join(),
+    /keeping the previous certificate.* is valid for DNS:b\.example but not for the advertised host 127/,
+  );
   t.mock.timers.enable({ apis: ['Date'], now: inDays(21) });
   assert.deepEqual(await inUse(), [other, other]);
 });
@@ -65,7 +68,10 @@ test('a port keeps its certificate if the new one lacks a usage that the port ne
   assert.deepEqual(await inUse(), [cert, cert]);
   const forServers = renew({ usages: ['server'] });
   assert.deepEqual(await inUse(), [forServers, cert]);
-  assert.match((await checkMember(config)).warnings.join(), /lacks .* usage clientAuth/);
+  assert.match(
+    (await checkMember(config)).warnings.join(),
+    /is missing the clientAuth extended key usage/,
+  );
   const right = renew();
   assert.deepEqual(await inUse(), [right, right]);
 });
@@ -83,9 +89,9 @@ test('the metrics show a renewed certificate without a new connection', async (t
 
 test('the check of a member or a gateway fails for a certificate that has expired', async (t) => {
   const { config, files } = await opened(t, { validFrom: inDays(-9), validTo: inDays(-1) });
-  await assert.rejects(checkMember(config), /member\.pem has expired/);
+  await assert.rejects(checkMember(config), /member\.pem expired on/);
   const gateway = resolveGatewayConfig({ ...files, upstream: '127.0.0.1:1' });
-  await assert.rejects(checkGateway(gateway), /member\.pem has expired/);
+  await assert.rejects(checkGateway(gateway), /member\.pem expired on/);
 });
 
 test('the check fails if every trusted CA has expired', async (t) => {
@@ -96,7 +102,7 @@ test('the check fails if every trusted CA has expired', async (t) => {
   const dataDir = join(dirname(certFile), 'data');
   const clients = { certFile, keyFile, trustedCaFile: caFile };
   const peers = { peerCertFile: certFile, peerKeyFile: keyFile, peerTrustedCaFile: caFile };
-  const refusal = /old\.pem has no valid CA certificate: the first one has expired/;
+  const refusal = /old\.pem does not contain a valid CA certificate: the first one expired on/;
   for (const tls of [clients, peers])
     await assert.rejects(checkMember(resolveConfig({ dataDir, ...tls })), refusal);
   const gateway = resolveGatewayConfig({ ...clients, upstream: '127.0.0.1:1' });
@@ -112,10 +118,10 @@ test('the check warns once of a file that both ports use', async (t) => {
 
 test('the check warns of a peer certificate from another CA', async (t) => {
   const { config } = await opened(t);
-  assert.doesNotMatch((await checkMember(config)).warnings.join(), /no CA/);
+  assert.doesNotMatch((await checkMember(config)).warnings.join(), /any CA/);
   const peerTls = { ...config.peerTls, caFile: new TestAuthority(t).caFile };
   assert.match(
     (await checkMember({ ...config, peerTls })).warnings.join(),
-    /no CA in .* has signed/,
+    /is not signed by any CA in/,
   );
 });

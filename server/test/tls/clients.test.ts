@@ -119,7 +119,8 @@ test('every API refuses a client without a certificate', async (t) => {
   assert.match(await failure(client.get('a')), /it requires a client certificate/);
   await client.close();
   assert.ok(refused.length >= 3);
-  for (const reason of refused) assert.match(reason, /127\.0\.0\.1: it sent no certificate/);
+  for (const reason of refused)
+    assert.match(reason, /127\.0\.0\.1: it did not present a certificate/);
 });
 
 for (const [what, made, reason] of [
@@ -139,7 +140,7 @@ test('a client certificate from another CA is refused', async (t) => {
   const stranger = new TestAuthority(t).issue('stranger', { usages: ['client'] });
   const tls = { ca: scene.authority.ca, cert: stranger.cert, key: stranger.key };
   await failure(https(scene.port, '/version', tls));
-  assert.match(scene.refused.join(), /not signed by a trusted authority/);
+  assert.match(scene.refused.join(), /not signed by a trusted CA/);
 });
 
 test('an intermediate CA can be the only trusted one', async (t) => {
@@ -171,7 +172,7 @@ test('a revoked client certificate is refused in the next handshake', async (t) 
   assert.equal((await ask(lost)).status, 200);
   authority.revoke(lost);
   await failure(ask(lost));
-  assert.match(refused.join(), /its certificate was revoked/);
+  assert.match(refused.join(), /its certificate has been revoked/);
   assert.equal((await ask(kept)).status, 200);
 });
 
@@ -241,7 +242,7 @@ test('revoking an intermediate CA closes a connection that offered an earlier se
   }
   root.revoke(issuing.authority);
   await identity.check();
-  assert.match(reloaded.join(), /closed the connections .*: 2/);
+  assert.match(reloaded.join(), /closed 2 connection\(s\)/);
 });
 
 test('as in etcd, a revocation list needs no list of other CAs and may be outdated', async (t) => {
@@ -262,17 +263,17 @@ test('as in etcd, a revocation list needs no list of other CAs and may be outdat
     return { ask, refused, warned };
   };
   const outdated = await open(issuing.revokeUntil(inDays(-1), lost));
-  assert.match(outdated.warned.join(), /the revocation list in .*crl\.pem has expired/);
+  assert.match(outdated.warned.join(), /the revocation list in .*crl\.pem expired on/);
   assert.equal((await outdated.ask(kept)).status, 200);
   await failure(outdated.ask(lost));
-  assert.match(outdated.refused.join(), /its certificate was revoked/);
+  assert.match(outdated.refused.join(), /its certificate has been revoked/);
   // A serial number is unique only for its issuer.
   const sameSerial = await open(root.revoke(lost));
   assert.equal((await sameSerial.ask(lost)).status, 200);
   // A revoked CA revokes the certificates that it has signed.
   const ofRoot = await open(root.revoke(issuing.authority));
   await failure(ofRoot.ask(kept));
-  assert.match(ofRoot.refused.join(), /its certificate was revoked/);
+  assert.match(ofRoot.refused.join(), /its certificate has been revoked/);
 });
 
 test('a client without an allowed cipher suite is refused', async (t) => {
@@ -351,7 +352,7 @@ test('a plaintext request to a TLS port gets an HTTP error that explains the pro
   assert.equal(await plaintext(port, Buffer.from([0, 1, 2, 3])), '');
   assert.deepEqual(
     new Set(refused),
-    new Set(['refused a client from 127.0.0.1: it does not use TLS']),
+    new Set(['rejected a client connection from 127.0.0.1: it does not use TLS']),
   );
   const client = new Client({ endpoints: url, callTimeoutMs: 300 });
   await failedAttempt(client);
@@ -412,7 +413,7 @@ test('a replaced certificate file is used for new handshakes, and open connectio
   authority.file('server-key.pem', renewed.key);
   const after = await handshake(port, tls);
   assert.equal(subject(after), 'renewed');
-  assert.match(reloaded.join(), /new connections use the new certificate/);
+  assert.match(reloaded.join(), /reloaded the certificate .* for new connections/);
   before.write('GET /version HTTP/1.1\r\nhost: 127.0.0.1\r\n\r\n');
   assert.match(String((await once(before, 'data'))[0]), /^HTTP\/1\.1 200/);
   for (const socket of [before, after]) socket.destroy();
@@ -427,7 +428,7 @@ test('after invalid certificate files are reported once, the old certificate rem
   authority.file('server.pem', renewed.cert);
   for (let count = 0; count < 3; count++) (await handshake(port, tls)).destroy();
   assert.equal(warned.length, 1);
-  assert.match(warned[0] ?? '', /the old certificate stays in use.*does not match the certificate/);
+  assert.match(warned[0] ?? '', /keeping the previous certificate.*does not match the certificate/);
   authority.file('server-key.pem', renewed.key);
   const socket = await handshake(port, tls);
   assert.equal(socket.getPeerCertificate().subject.CN, 'renewed');
@@ -445,9 +446,10 @@ test('a certificate that is not valid now does not replace a valid one', async (
   }
   assert.deepEqual(
     scene.warned.map(
-      (text) => /^the old certificate stays .* (has expired|is not valid before)/.exec(text)?.[1],
+      (text) =>
+        /^keeping the previous certificate .* (expired on|is not valid before)/.exec(text)?.[1],
     ),
-    ['has expired', 'is not valid before'],
+    ['expired on', 'is not valid before'],
   );
   // The other files still apply.
   const other = new TestAuthority(t);
@@ -465,9 +467,12 @@ test('an empty file of trusted authorities is refused, and does not stand for th
   const scene = await secureApis(t);
   writeFileSync(scene.authority.caFile, '');
   (await handshake(scene.port, clientOf(scene))).destroy();
-  assert.match(scene.warned.join(), /stays in use.*contains no certificate/);
+  assert.match(
+    scene.warned.join(),
+    /keeping the previous certificate.*does not contain a certificate/,
+  );
   await assert.rejects(
     openIdentity(scene.server, { caFile: scene.authority.caFile }),
-    /contains no certificate/,
+    /does not contain a certificate/,
   );
 });

@@ -92,7 +92,7 @@ test('a dialing member needs TLS and a certificate of the same CA', async (t) =>
   await dialed(stranger.issue('b'));
   assert.match(
     a.refused.join(),
-    /refused a member.*: its certificate is not signed by a trusted authority/,
+    /rejected a peer connection.*: its certificate is not signed by a trusted CA/,
   );
   await dialed(authority.issue('late', { validFrom: inDays(-9), validTo: inDays(-1) }));
   assert.match(a.refused.join(), /its certificate has expired/);
@@ -115,13 +115,13 @@ test('a listening member needs a certificate of the same CA and for its address'
   const stranger = new TestAuthority(t);
   const own = await tlsOf(authority, authority.issue('b'));
   const foreign = await listening(t, await tlsOf(authority, stranger.issue('a')));
-  assert.match(String(await foreign.dial(own)), /not signed by a trusted authority/);
+  assert.match(String(await foreign.dial(own)), /not signed by a trusted CA/);
   const elsewhere = authority.issue('a', { hosts: ['10.0.0.9'] });
   const misplaced = await listening(t, await tlsOf(authority, elsewhere));
-  assert.match(String(await misplaced.dial(own)), /is for another name.*10\.0\.0\.9/);
+  assert.match(String(await misplaced.dial(own)), /does not match the host name.*10\.0\.0\.9/);
   const named = authority.issue('a', { hosts: ['a.example'] });
   const other = await listening(t, await tlsOf(authority, named));
-  assert.match(String(await other.dial(own)), /it has DNS:a\.example, but not 127\.0\.0\.1/);
+  assert.match(String(await other.dial(own)), /it covers DNS:a\.example, but not 127\.0\.0\.1/);
   assert.deepEqual([...foreign.frames, ...misplaced.frames, ...other.frames], []);
 });
 
@@ -158,10 +158,7 @@ test('a plaintext listener reports that the dialing member uses TLS', async (t) 
   t.after(() => network.close());
   network.dial(`127.0.0.1:${port}`, quiet);
   await ended;
-  assert.match(
-    reasons.join(),
-    /the other member uses TLS for peer connections, and this member does not/,
-  );
+  assert.match(reasons.join(), /the other member has peer TLS enabled but this member does not/);
 });
 
 test('a replaced certificate is used without a restart, also for outgoing links', async (t) => {

@@ -260,7 +260,7 @@ test('a stream with waiting requests does not block other calls on its connectio
 test('an incomplete request fails after its timeout', async (t) => {
   const { apis } = await openApis(t, { limits: { requestMs: 200, firstRequestMs: 200 } });
   const session = await connected(t, apis.address, 65_535);
-  assert.equal(await unfinishedPut(session), '4: the request timed out before it was complete');
+  assert.equal(await unfinishedPut(session), '4: timed out waiting for the rest of the request');
 });
 
 test('HTTP/2 requests without gRPC are limited in number and time', async (t) => {

@@ -92,10 +92,10 @@ test('[W-55] a JSON body must be UTF-8, and may begin with a byte order mark', a
   const post = (path: string, body: Uint8Array) => http(apis, path, { method: 'POST', body });
   const latin1 = await post('/v1/kv.put', Buffer.from('{"key":"caf\xe9","value":"1"}', 'latin1'));
   assert.deepEqual([latin1.status, latin1.json.error.data.code], [400, 'parse_error']);
-  assert.match(latin1.json.error.message, /is not UTF-8/);
+  assert.match(latin1.json.error.message, /is not valid UTF-8/);
   const user = await post('/v3/auth/user/add', Buffer.from('{"name":"caf\xe9"}', 'latin1'));
   assert.equal(user.status, 400);
-  assert.match(user.json.message, /is not UTF-8/);
+  assert.match(user.json.message, /invalid UTF-8/);
   assert.equal(apis.store.revision, 1);
   const marked = await post('/v1/kv.put', Buffer.from('\uFEFF{"key":"a","value":"1"}'));
   assert.equal(marked.status, 200);
@@ -110,7 +110,7 @@ test('[W-55] a form or a compressed body is refused, because it would be stored 
   const headers = { 'content-encoding': 'gzip' };
   const packed = await http(apis, '/v1/kv/a', { method: 'PUT', body: gzipSync('one'), headers });
   assert.equal(packed.status, 415);
-  assert.match(packed.json.error.message, /"gzip" is not supported; send the body without it/);
+  assert.match(packed.json.error.message, /"gzip" is not supported; send the body unencoded/);
   assert.equal(apis.store.revision, 1);
   const plain = { 'content-encoding': 'identity', 'content-type': 'text/plain' };
   const put = await http(apis, '/v1/kv/a', { method: 'PUT', body: 'one', headers: plain });

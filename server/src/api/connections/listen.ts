@@ -478,7 +478,8 @@ class StatusPorts {
 
   #createServer(isTls: boolean): Server {
     if (!isTls) return createServer(this.#settings);
-    if (this.#clientTls === undefined) throw new Error('the client port has no certificate');
+    if (this.#clientTls === undefined)
+      throw new Error('no certificate is configured for the client port');
     const front = this.#clientTls.another(this.#settings);
     this.#fronts.push(front);
     return front.server;
@@ -542,10 +543,10 @@ function malformed(error: NodeJS.ErrnoException): TableError {
   if (error.code === 'HPE_HEADER_OVERFLOW') {
     return new TableError(
       'request_too_large',
-      'the path and headers are too long; POST /v1/kv.put takes long keys in its body',
+      'the request path and headers are too long; to use a long key, send it in the body of POST /v1/kv.put',
     );
   }
-  return new TableError('invalid_request', 'this is not an HTTP/1.1 request');
+  return new TableError('invalid_request', 'the request is not valid HTTP/1.1');
 }
 
 const earlyEvents = ['request', 'checkContinue', 'upgrade'] as const;

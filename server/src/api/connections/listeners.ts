@@ -8,7 +8,7 @@ export function checkedAddress(text: string): Address {
   const address = parseAddress(text);
   if (address !== undefined) return address;
   throw new Error(
-    `${JSON.stringify(text)} is not an address; use host:port, for example 127.0.0.1:2379 or [::1]:2379`,
+    `${JSON.stringify(text)} is not a valid address; use host:port, for example 127.0.0.1:2379 or [::1]:2379`,
   );
 }
 
@@ -84,14 +84,14 @@ export function listenFailure(error: NodeJS.ErrnoException, address: string, fla
   const other = `choose another address with ${flag}`;
   switch (error.code) {
     case 'EADDRINUSE':
-      return `${address} is already in use; stop the process that listens there, or ${other}`;
+      return `${address} is already in use; stop the process that is listening on it, or ${other}`;
     case 'EACCES':
-      return `no permission to listen on ${address}; ${other}`;
+      return `permission to listen on ${address} was denied; ${other}`;
     case 'ENOTFOUND':
     case 'EAI_AGAIN':
-      return `the host name of ${address} does not resolve; ${other}`;
+      return `cannot resolve the host name in ${address}; ${other}`;
     case 'EADDRNOTAVAIL':
-      return `${address} is not an address of this machine; ${other}`;
+      return `${address} is not a local address on this machine; ${other}`;
     default:
       return `cannot listen on ${address}: ${error.message}; ${other}`;
   }

@@ -63,7 +63,7 @@ export class OriginGuard {
     if (request.headers.authorization !== undefined && this.#verifiesCallers()) return undefined;
     throw new TableError(
       'forbidden_origin',
-      `the host name ${JSON.stringify(nameOf(host))} is unknown to this member; allow it with --host-whitelist, or use TLS`,
+      `this member does not recognize the host name ${JSON.stringify(nameOf(host))}; add it to --host-whitelist, or use TLS`,
     );
   }
 
@@ -103,7 +103,7 @@ export class OriginGuard {
     }
     throw new TableError(
       'forbidden_origin',
-      `the origin ${JSON.stringify(origin)} is not allowed; allow it with --allow-origin`,
+      `the origin ${JSON.stringify(origin)} is not allowed; add it to --allow-origin`,
     );
   }
 

@@ -25,7 +25,7 @@ export class ProtocolSwitch {
     // Node's own listener is the first. It starts the HTTP/1.1 parser, so it must wait for the first bytes.
     const ready = readyEvent(server);
     const [http1] = server.listeners(ready);
-    if (http1 === undefined) throw new Error('the server accepts no connections');
+    if (http1 === undefined) throw new Error('the server is not accepting connections');
     server.off(ready, http1 as (socket: Socket) => void);
     this.#http1 = (socket) => http1.call(server, socket);
     server.on(ready, (socket) => this.#listen(socket));
@@ -72,6 +72,6 @@ export class ProtocolSwitch {
 export function requestTimeoutError(): TableError {
   return new TableError(
     'invalid_request',
-    'the request timed out before it was complete; send it again',
+    'timed out waiting for the rest of the request; send it again',
   );
 }

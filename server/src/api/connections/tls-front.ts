@@ -62,7 +62,7 @@ export class TlsFront {
     this.server = server;
     // Node's own listener starts the handshake, so it must wait until the first bytes look like TLS.
     const [begin] = server.listeners('connection');
-    if (begin === undefined) throw new Error('the server accepts no connections');
+    if (begin === undefined) throw new Error('the server is not accepting connections');
     server.off('connection', begin as (raw: Socket) => void);
     this.#begin = (raw) => begin.call(server, raw);
     // The server listens on TCP, so every connection is a Socket.
@@ -172,7 +172,7 @@ export class TlsFront {
   #refused(address: string | undefined, reason: string): void {
     // `remoteAddress` is undefined once the connection is closed.
     const from = address === undefined ? '' : ` from ${address}`;
-    this.#options.refused?.(`refused a client${from}: ${reason}`);
+    this.#options.refused?.(`rejected a client connection${from}: ${reason}`);
   }
 }
 

@@ -64,7 +64,7 @@ function protection(sockets: readonly string[]): Record<string, string> {
 const hostAndPort = /^[a-z\d.-]+:\d+$/i;
 const acceptsGzip = /(?:^|,)\s*gzip\s*(?:;\s*q=(?!0(?:\.0*)?\s*(?:,|$))[\d.]+\s*)?(?:,|$)/i;
 
-const notBuilt = 'The console page is not built: run "npm run build".\n';
+const notBuilt = 'The console has not been built. Run "npm run build".\n';
 
 /**
  * Returns a handler for GET requests, which returns undefined if the path is not a file of the page. Its `members` are the

@@ -79,8 +79,8 @@ export function answerTo<Type extends OperationType>(
 function tooLarge(pairs: number, bytes: number): TableError {
   return new TableError(
     'answer_too_large',
-    `the answer has ${pairs} keys and ${bytes} bytes; the limit is ${limits.answerBytesMax} bytes. ` +
-      'Read in chunks with kv.scan, or use limit, keysOnly or countOnly',
+    `the response (${pairs} keys, ${bytes} bytes) exceeds the limit of ${limits.answerBytesMax} ` +
+      'bytes. Read in chunks with kv.scan, or use limit, keysOnly or countOnly',
   );
 }
 

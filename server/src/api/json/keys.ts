@@ -29,7 +29,7 @@ export function requestBytes(wire: WireBytes, name: string, path = 'params'): By
     'invalid_params',
     typeof wire === 'string'
       ? `${path}.${name} is not valid Unicode (lone surrogate); send bytes as {"base64": "..."}`
-      : `${path}.${name}.base64 must be canonical base64 with padding and without spaces`,
+      : `${path}.${name}.base64 must be canonical base64 with padding and no whitespace`,
   );
 }
 
@@ -44,7 +44,7 @@ export function requestKey(wire: WireBytes, name: string, path = 'params'): Byte
   if (key.length <= limits.keyBytesMax) return key;
   throw new TableError(
     'request_too_large',
-    `${path}.${name} has ${key.length} bytes; the limit for keys is ${limits.keyBytesMax}`,
+    `${path}.${name} is ${key.length} bytes long; the maximum key size is ${limits.keyBytesMax} bytes`,
   );
 }
 
@@ -67,7 +67,7 @@ export function requestRange(selector: KeySelector, path = 'params'): KeyRange {
     const other = key === undefined ? 'rangeEnd' : 'key';
     throw new TableError(
       'invalid_params',
-      `${path}.prefix and ${path}.${other} exclude each other; use only one of them`,
+      `${path}.prefix and ${path}.${other} are mutually exclusive`,
     );
   }
   const start = requestKey(prefix, 'prefix', path);

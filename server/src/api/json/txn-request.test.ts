@@ -109,9 +109,9 @@ test('[W-63] an operand is refused when its type does not match the comparison t
   assert.equal(compare('lease', '-9223372036854775808'), 'accepted');
   assert.match(
     compare('mod', '7'),
-    /params\.compare\[0\]\.operand must be a whole number to compare mod/,
+    /params\.compare\[0\]\.operand must be a whole number when comparing mod/,
   );
-  assert.match(compare('value', 7), /operand must be a string, or .* compare value/);
+  assert.match(compare('value', 7), /operand must be a string, or .* when comparing value/);
   assert.match(compare('lease', 7), /operand must be a 64-bit number in a string/);
   assert.match(
     compare('lease', '9223372036854775808'),

@@ -53,6 +53,6 @@ function compareRequest(params: CompareParams, path: string): Compare {
 function wrongOperand(path: string, target: string, expected: string): TableError {
   return new TableError(
     'invalid_params',
-    `${path}.operand must be ${expected} to compare ${target}`,
+    `${path}.operand must be ${expected} when comparing ${target}`,
   );
 }

@@ -193,14 +193,14 @@ function requestRanges(params: WatchCreateParams): readonly KeyRange[] {
   if (key !== undefined || rangeEnd !== undefined || prefix !== undefined) {
     throw new TableError(
       'invalid_params',
-      'params.ranges excludes key, rangeEnd and prefix; put all selectors into ranges',
+      'params.ranges cannot be combined with key, rangeEnd or prefix; put all selectors in ranges',
     );
   }
   const most = limits.watchRangesMax;
   if (ranges.length < 1 || ranges.length > most) {
     throw new TableError(
       'invalid_params',
-      `params.ranges must have 1 to ${most} selectors; got ${ranges.length}`,
+      `params.ranges must contain between 1 and ${most} selectors; got ${ranges.length}`,
     );
   }
   return ranges.map((range, at) => requestRange(range, `params.ranges[${at}]`));

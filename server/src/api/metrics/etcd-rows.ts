@@ -7,7 +7,7 @@ export const etcdRows: readonly Row[] = [
   {
     name: 'etcd_server_has_leader',
     type: 'gauge',
-    help: 'Whether a leader exists: 1 if so, 0 if not.',
+    help: 'Whether this member has a leader (1) or not (0).',
     read: ({ status }) => flag(status.leaderId !== undefined),
   },
   {
@@ -25,19 +25,19 @@ export const etcdRows: readonly Row[] = [
   {
     name: 'etcd_server_id',
     type: 'gauge',
-    help: 'Always 1; the label is the id of this member.',
+    help: 'Always 1. The label holds the ID of this member.',
     read: ({ status }) => [{ labels: { server_id: status.memberId }, value: 1 }],
   },
   {
     name: 'etcd_server_version',
     type: 'gauge',
-    help: "Always 1; the label is the version of etcd's API that this member supports.",
+    help: 'Always 1. The label holds the etcd API version that this member supports.',
     read: ({ etcd }) => [{ labels: { server_version: etcd.etcdserver }, value: 1 }],
   },
   {
     name: 'etcd_cluster_version',
     type: 'gauge',
-    help: "Always 1; the label is the version of etcd's API that the cluster supports.",
+    help: 'Always 1. The label holds the etcd API version that the cluster supports.',
     read: ({ etcd }) => [{ labels: { cluster_version: etcd.etcdcluster }, value: 1 }],
   },
   {
@@ -61,13 +61,13 @@ export const etcdRows: readonly Row[] = [
   {
     name: 'etcd_server_proposals_pending',
     type: 'gauge',
-    help: 'Proposals of this member that are not applied yet.',
+    help: 'Proposals from this member that have not been applied yet.',
     read: ({ store }) => store.proposalsPending,
   },
   {
     name: 'etcd_server_proposals_failed_total',
     type: 'counter',
-    help: 'Proposals of this member that failed: no leader, too many proposals, or a timeout.',
+    help: 'Proposals from this member that failed because there was no leader, too many were pending, or they timed out.',
     read: ({ store }) => store.proposalsFailed,
   },
   {
@@ -79,37 +79,37 @@ export const etcdRows: readonly Row[] = [
   {
     name: 'etcd_server_quota_backend_bytes',
     type: 'gauge',
-    help: 'Quota for the size of the state in bytes; above it, writes that add data are refused.',
+    help: 'Storage quota in bytes. Once it is exceeded, writes that add data are rejected.',
     read: ({ status }) => status.quotaBytes,
   },
   {
     name: 'etcd_server_lease_expired_total',
     type: 'counter',
-    help: 'Leases that expired.',
+    help: 'Total number of expired leases.',
     read: ({ store }) => store.leases.expired,
   },
   {
     name: 'etcd_mvcc_db_total_size_in_bytes',
     type: 'gauge',
-    help: 'Estimated memory of keys, their history and leases in bytes; limited by the quota.',
+    help: 'Estimated memory used by keys, their history and leases, in bytes. The quota applies to this value.',
     read: ({ status }) => status.stateBytes,
   },
   {
     name: 'etcd_mvcc_db_total_size_in_use_in_bytes',
     type: 'gauge',
-    help: 'The same value as etcd_mvcc_db_total_size_in_bytes: compaction frees memory at once, so there is nothing to defragment.',
+    help: 'Same as etcd_mvcc_db_total_size_in_bytes, because compaction frees memory immediately and there is nothing to defragment.',
     read: ({ status }) => status.stateBytes,
   },
   {
     name: 'etcd_disk_wal_fsync_duration_seconds',
     type: 'histogram',
-    help: 'Duration of writing and syncing a batch of log entries.',
+    help: 'Time taken to write and sync a batch of log entries.',
     read: ({ store }) => [{ value: store.logWriteSeconds }],
   },
   {
     name: 'etcd_network_peer_sent_bytes_total',
     type: 'counter',
-    help: 'Bytes sent to another member.',
+    help: 'Bytes sent to each peer.',
     read: ({ store }) =>
       store.peers.map(({ memberId, sentBytes }) => ({
         labels: { To: memberId },
@@ -119,7 +119,7 @@ export const etcdRows: readonly Row[] = [
   {
     name: 'etcd_network_peer_received_bytes_total',
     type: 'counter',
-    help: 'Bytes received from another member.',
+    help: 'Bytes received from each peer.',
     read: ({ store }) =>
       store.peers.map(({ memberId, receivedBytes: value }) => ({
         labels: { From: memberId },
@@ -129,14 +129,14 @@ export const etcdRows: readonly Row[] = [
   {
     name: 'etcd_network_peer_sent_failures_total',
     type: 'counter',
-    help: 'Raft messages that were dropped because the connection to another member was down or its queue was full.',
+    help: 'Raft messages dropped because the peer connection was down or its send queue was full.',
     read: ({ store }) =>
       store.peers.map(({ memberId, sendFailures: value }) => ({ labels: { To: memberId }, value })),
   },
   {
     name: 'etcd_network_peer_round_trip_time_seconds',
     type: 'histogram',
-    help: 'Round-trip time of pings to another member.',
+    help: 'Ping round-trip time to each peer.',
     read: ({ store }) =>
       store.peers.map(({ memberId, roundTripSeconds: value }) => ({
         labels: { To: memberId },
@@ -146,26 +146,26 @@ export const etcdRows: readonly Row[] = [
   {
     name: 'etcd_network_client_grpc_sent_bytes_total',
     type: 'counter',
-    help: "Bytes of messages of etcd's API sent to clients.",
+    help: 'Bytes sent to clients over the etcd API.',
     read: ({ grpc }) => grpc.sentBytes,
   },
   {
     name: 'etcd_network_client_grpc_received_bytes_total',
     type: 'counter',
-    help: "Bytes of messages of etcd's API received from clients.",
+    help: 'Bytes received from clients over the etcd API.',
     read: ({ grpc }) => grpc.receivedBytes,
   },
   {
     name: 'grpc_server_started_total',
     type: 'counter',
-    help: "Started calls of etcd's API, over gRPC and JSON.",
+    help: 'etcd API calls started, over both gRPC and JSON.',
     read: ({ grpc }) =>
       grpc.calls.map((call) => ({ labels: callLabels(call), value: call.started })),
   },
   {
     name: 'grpc_server_handled_total',
     type: 'counter',
-    help: "Completed calls of etcd's API, by gRPC status code.",
+    help: 'etcd API calls completed, by gRPC status code.',
     read: ({ grpc }) =>
       grpc.calls.flatMap((call) =>
         [...call.handled].map(([code, value]) => ({
@@ -177,32 +177,32 @@ export const etcdRows: readonly Row[] = [
   {
     name: 'grpc_server_handling_seconds',
     type: 'histogram',
-    help: "Duration of calls of etcd's API.",
+    help: 'Latency of etcd API calls.',
     read: ({ grpc }) =>
       grpc.calls.map((call) => ({ labels: callLabels(call), value: call.seconds })),
   },
   {
     name: 'etcd_mvcc_put_total',
     type: 'counter',
-    help: 'Puts run by this member, including those in transactions.',
+    help: 'Put operations executed by this member, including those in transactions.',
     read: ({ store }) => store.operations.puts,
   },
   {
     name: 'etcd_mvcc_range_total',
     type: 'counter',
-    help: 'Ranges and chunks of scans read by this member, including those in transactions.',
+    help: 'Range reads and scan chunks served by this member, including those in transactions.',
     read: ({ store }) => store.operations.ranges,
   },
   {
     name: 'etcd_mvcc_delete_total',
     type: 'counter',
-    help: 'Deletes of a key or range run by this member, including those in transactions.',
+    help: 'Delete operations (single key or range) executed by this member, including those in transactions.',
     read: ({ store }) => store.operations.deletes,
   },
   {
     name: 'etcd_mvcc_txn_total',
     type: 'counter',
-    help: 'Transactions run by this member; nested transactions are not counted separately.',
+    help: 'Transactions executed by this member. Nested transactions are not counted separately.',
     read: ({ store }) => store.operations.txns,
   },
   {
@@ -214,19 +214,19 @@ export const etcdRows: readonly Row[] = [
   {
     name: 'etcd_debugging_mvcc_watcher_total',
     type: 'gauge',
-    help: 'Open watches.',
+    help: 'Number of open watches.',
     read: ({ status }) => status.watchers,
   },
   {
     name: 'etcd_debugging_mvcc_watch_stream_total',
     type: 'gauge',
-    help: 'Connections that have or had watches.',
+    help: 'Open connections that have created at least one watch.',
     read: ({ store }) => store.watchStreams,
   },
   {
     name: 'etcd_debugging_mvcc_slow_watcher_total',
     type: 'gauge',
-    help: 'Watches that still read past events: they started at an old revision, or their client is slow.',
+    help: 'Watches that are still catching up, either because they started at an old revision or because the client is slow.',
     read: ({ store }) => store.watchesBehind,
   },
   {
@@ -238,7 +238,7 @@ export const etcdRows: readonly Row[] = [
   {
     name: 'etcd_debugging_mvcc_compact_revision',
     type: 'gauge',
-    help: 'The revision below which history is compacted.',
+    help: 'The revision of the last compaction. Earlier history has been discarded.',
     read: ({ status }) => status.compactRevision,
   },
   {
@@ -250,7 +250,7 @@ export const etcdRows: readonly Row[] = [
   {
     name: 'etcd_debugging_lease_renewed_total',
     type: 'counter',
-    help: 'Renewals of leases, counted by every member.',
+    help: 'Lease renewals. Every member counts each renewal.',
     read: ({ store }) => store.leases.renewed,
   },
   {

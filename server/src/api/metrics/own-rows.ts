@@ -5,19 +5,19 @@ export const ownRows: readonly Row[] = [
   {
     name: 'lockstep_build_info',
     type: 'gauge',
-    help: 'Always 1; the label is the version of Lockstep.',
+    help: 'Always 1. The label holds the Lockstep version.',
     read: ({ version }) => [{ labels: { version }, value: 1 }],
   },
   {
     name: 'lockstep_cluster_version',
     type: 'gauge',
-    help: 'Version of the cluster; increases when all members support the next version.',
+    help: 'Current cluster version. It increases once all members support the next version.',
     read: ({ status }) => status.clusterVersion,
   },
   {
     name: 'lockstep_requests_total',
     type: 'counter',
-    help: 'Requests through all APIs, by method and outcome: ok or an error code.',
+    help: 'Requests across all APIs, by method and outcome (ok or an error code).',
     read: ({ service }) =>
       service.requests.flatMap(({ method, outcomes }) =>
         [...outcomes].map(([code, value]) => ({ labels: { method, code }, value })),
@@ -26,7 +26,7 @@ export const ownRows: readonly Row[] = [
   {
     name: 'lockstep_request_duration_seconds',
     type: 'histogram',
-    help: 'Duration of requests, measured after parsing.',
+    help: 'Request latency, excluding the time spent parsing the request.',
     read: ({ service }) =>
       service.requests.map(({ method, seconds: value }) => ({ labels: { method }, value })),
   },
@@ -39,13 +39,13 @@ export const ownRows: readonly Row[] = [
   {
     name: 'lockstep_watch_ends_total',
     type: 'counter',
-    help: 'Watches that the member ended, by reason.',
+    help: 'Watches terminated by this member, by reason.',
     read: ({ service }) => byLabel('reason', service.watchEnds),
   },
   {
     name: 'lockstep_last_backup_timestamp_seconds',
     type: 'gauge',
-    help: 'When this member last learned of a saved backup, or sent one to a tool that does not confirm it, in seconds since 1970; absent before the first.',
+    help: 'Unix time at which this member last learned of a saved backup, or sent one to a tool that does not confirm backups. Absent until the first backup.',
     read: ({ service: { backupSentAtMs: ms } }) => (ms === undefined ? [] : ms / 1000),
   },
   {
@@ -57,7 +57,7 @@ export const ownRows: readonly Row[] = [
   {
     name: 'lockstep_websocket_unsent_bytes',
     type: 'gauge',
-    help: 'Response bytes that clients have not read yet, on all client connections.',
+    help: 'Response bytes that clients have not read yet, across all client connections.',
     read: ({ apis }) => apis.unsentBytes,
   },
   {
@@ -69,19 +69,19 @@ export const ownRows: readonly Row[] = [
   {
     name: 'lockstep_live_bytes',
     type: 'gauge',
-    help: 'Size of the latest versions of all keys in bytes, without history.',
+    help: 'Total size of the current version of every key in bytes, excluding history.',
     read: ({ status }) => status.liveBytes,
   },
   {
     name: 'lockstep_archive_bytes',
     type: 'gauge',
-    help: 'Memory of the earlier values that outlast automatic compaction.',
+    help: 'Memory used by the archive, which retains old values after automatic compaction.',
     read: ({ store }) => store.archiveBytes,
   },
   {
     name: 'lockstep_disk_free_bytes',
     type: 'gauge',
-    help: 'Free space on the disk of the data directory; absent at a gateway.',
+    help: 'Free space on the disk that holds the data directory. Not reported by gateways.',
     read: ({ store: { diskFreeBytes: bytes } }) => (Number.isFinite(bytes) ? bytes : []),
   },
   {
@@ -97,7 +97,7 @@ export const ownRows: readonly Row[] = [
   {
     name: 'lockstep_hash_checks_total',
     type: 'counter',
-    help: 'Hash checks of all members: passed checks, and mismatches, one per differing member.',
+    help: 'Results of cluster-wide hash checks: one count per passed check, and one mismatch per member that differs.',
     read: ({ store }) => [
       { labels: { result: 'passed' }, value: store.hashChecks.passed },
       { labels: { result: 'mismatch' }, value: store.hashChecks.mismatches },
@@ -106,25 +106,25 @@ export const ownRows: readonly Row[] = [
   {
     name: 'lockstep_disk_losses_total',
     type: 'counter',
-    help: 'How often another member no longer had log entries that it had confirmed to this leader.',
+    help: 'Number of times another member lost log entries that it had already acknowledged to this leader.',
     read: ({ store }) => store.diskLosses,
   },
   {
     name: 'lockstep_history_discards_total',
     type: 'counter',
-    help: 'How often this member made the cluster discard history early, because a majority lacked room for it.',
+    help: 'Number of times this member triggered an early compaction because a majority of members was low on space.',
     read: ({ store }) => store.earlyDiscards,
   },
   {
     name: 'lockstep_other_store_members',
     type: 'gauge',
-    help: 'Members of a second store with a leader that dial this member, or answer at the address of another member.',
+    help: "Members of a different cluster with its own leader that connect to this member or respond at a peer's address. A nonzero value indicates split brain.",
     read: ({ status }) => status.otherStores?.length ?? 0,
   },
   {
     name: 'lockstep_pending_voters',
     type: 'gauge',
-    help: 'Members that were added to vote, but have not started or caught up yet.',
+    help: 'Members that were added as voters but have not started or caught up yet.',
     read: ({ store }) => store.pendingVoters,
   },
   {
@@ -140,7 +140,7 @@ export const ownRows: readonly Row[] = [
   {
     name: 'lockstep_snapshot_save_duration_seconds',
     type: 'histogram',
-    help: 'Duration of saving a snapshot, during which writes continue.',
+    help: 'Time taken to save a snapshot. Writes are not blocked in the meantime.',
     read: ({ store }) => [{ value: store.snapshots.saveSeconds }],
   },
 ];

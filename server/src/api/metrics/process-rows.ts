@@ -6,49 +6,49 @@ export const processRows: readonly Row<ProcessReadings>[] = [
   {
     name: 'lockstep_event_loop_delay_seconds',
     type: 'histogram',
-    help: 'Event loop delay, sampled at each timer: ten times a second by default.',
+    help: 'Event loop delay, sampled on every timer tick (ten times per second by default).',
     read: (process) => [{ value: process.eventLoopDelaySeconds }],
   },
   {
     name: 'lockstep_log_lines_lost_total',
     type: 'counter',
-    help: 'Lines of the log that were dropped, because standard output could not be written.',
+    help: 'Log lines dropped because standard output was not writable.',
     read: (process) => process.lostLogLines,
   },
   {
     name: 'process_resident_memory_bytes',
     type: 'gauge',
-    help: 'Resident memory.',
+    help: 'Resident memory size in bytes.',
     read: (process) => process.residentBytes,
   },
   {
     name: 'process_cpu_seconds_total',
     type: 'counter',
-    help: 'User and system time of all threads.',
+    help: 'Total user and system CPU time across all threads, in seconds.',
     read: (process) => process.cpuSeconds,
   },
   {
     name: 'process_start_time_seconds',
     type: 'gauge',
-    help: 'Start time of the process, in seconds since 1970.',
+    help: 'Process start time, in seconds since the Unix epoch.',
     read: (process) => process.startSeconds,
   },
   {
     name: 'process_open_fds',
     type: 'gauge',
-    help: 'Open files and sockets, on systems that report them.',
+    help: 'Number of open file descriptors, on systems that report it.',
     read: (process) => (process.openFiles === undefined ? [] : process.openFiles),
   },
   {
     name: 'process_max_fds',
     type: 'gauge',
-    help: 'Limit for open files and sockets, on systems that report it.',
+    help: 'Maximum number of open file descriptors, on systems that report it.',
     read: (process) => (process.openFilesMax === undefined ? [] : process.openFilesMax),
   },
   {
     name: 'lockstep_certificate_expiration_timestamp_seconds',
     type: 'gauge',
-    help: 'When the first certificate expires, in seconds since 1970: the own ones and the trusted CA certificates of each port, and of the upstream connection of a gateway.',
+    help: "Unix time at which the next certificate expires. Covers the certificate and trusted CA certificates of each port, and of a gateway's upstream connection.",
     read: ({ certificates }) =>
       certificates.map(({ port, certificate, expiresSeconds: value }) => ({
         labels: { port, certificate },
@@ -58,7 +58,7 @@ export const processRows: readonly Row<ProcessReadings>[] = [
   {
     name: 'lockstep_certificate_start_timestamp_seconds',
     type: 'gauge',
-    help: 'When the validity of the certificate that expires first began, in seconds since 1970.',
+    help: 'Unix time at which the next certificate to expire became valid.',
     read: ({ certificates }) =>
       certificates.map(({ port, certificate, startsSeconds: value }) => ({
         labels: { port, certificate },
@@ -68,7 +68,7 @@ export const processRows: readonly Row<ProcessReadings>[] = [
   {
     name: 'lockstep_node_info',
     type: 'gauge',
-    help: 'Always 1; the label is the version of Node.',
+    help: 'Always 1. The label holds the Node.js version.',
     read: ({ runtime }) => [{ labels: { version: runtime }, value: 1 }],
   },
 ];

@@ -182,7 +182,9 @@ export class Reader {
     // The most frequent text is the lease id 0.
     if (length === 1 && (this.#bytes[this.#at] ?? 0) < 0x80) return String.fromCharCode(this.u8());
     if (length > textLengthMax) {
-      throw new DecodeError(`a text has ${length} characters, over the limit of ${textLengthMax}`);
+      throw new DecodeError(
+        `a string of ${length} characters exceeds the limit of ${textLengthMax}`,
+      );
     }
     const end = this.#at + length;
     let at = this.#at;
@@ -195,7 +197,7 @@ export class Reader {
     let value = '';
     for (let left = length; left > 0; left--) {
       const unit = this.number();
-      if (unit > 0xffff) throw new DecodeError('a text contains an invalid character');
+      if (unit > 0xffff) throw new DecodeError('a string contains an invalid character');
       value += String.fromCharCode(unit);
     }
     return value;
@@ -204,7 +206,7 @@ export class Reader {
   /** Checks that the id is a decimal number, because comparisons of lease ids parse it. */
   leaseId(): string {
     const id = this.text();
-    if (!leaseIdPattern.test(id)) throw new DecodeError('a lease id is not a number');
+    if (!leaseIdPattern.test(id)) throw new DecodeError('a lease ID is not a number');
     return id;
   }
 

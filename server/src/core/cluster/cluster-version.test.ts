@@ -149,11 +149,11 @@ test('the error about an unsupported cluster version contains both versions and 
   for (const version of [2, 3, 4]) assert.equal(unsupportedReason(range, version), undefined);
   assert.match(
     unsupportedReason(range, 5, 'the build of c') ?? '',
-    /cluster is at version 5, and the build of c works with versions 2 to 4 only.*start the member with a build as new as/,
+    /cluster is at version 5, but the build of c supports only versions 2 to 4.*Run the same build as the other members/,
   );
   assert.match(
     unsupportedReason(range, 1) ?? '',
-    /at version 1, and this build.*both 1 and 2 first/,
+    /at version 1, but this build.*First upgrade .* both 1 and 2/,
   );
-  assert.match(unsupportedReason({ lowest: 1, highest: 1 }, 2) ?? '', /works with version 1 only/);
+  assert.match(unsupportedReason({ lowest: 1, highest: 1 }, 2) ?? '', /supports only version 1/);
 });

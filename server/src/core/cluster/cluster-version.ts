@@ -91,18 +91,18 @@ export function unsupportedReason(
   whose = 'this build',
 ): string | undefined {
   const range = lowest === highest ? `version ${lowest}` : `versions ${lowest} to ${highest}`;
-  const both = `the cluster is at version ${version}, and ${whose} works with ${range} only`;
+  const both = `the cluster is at version ${version}, but ${whose} supports only ${range}`;
   if (version > highest) {
     return (
-      `${both}. A cluster's version never decreases, because entries and snapshots may contain what ` +
-      'an older build cannot read: start the member with a build as new as the other members have, and ' +
-      'without a lower --cluster-version-max'
+      `${both}. A cluster cannot be downgraded, because its log and snapshots may ` +
+      'contain data that older builds cannot read. Run the same build as the other ' +
+      'members or a newer one, and do not set a lower --cluster-version-max'
     );
   }
   if (version < lowest) {
     return (
-      `${both}: upgrade every member to a build that works with both ${version} and ${lowest} ` +
-      'first, wait until the cluster is at the newer version, then upgrade to this build'
+      `${both}. First upgrade every member to a build that supports both ${version} and ` +
+      `${lowest}, wait for the cluster to reach the newer version, and then upgrade to this build`
     );
   }
   return undefined;

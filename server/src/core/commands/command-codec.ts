@@ -91,7 +91,7 @@ export function decodeCommand(payload: Uint8Array, highest = Number.MAX_SAFE_INT
   const version = reader.u8();
   if (version < 1 || version > highest) {
     throw new DecodeError(
-      `a command needs cluster version ${version}, but this build supports only up to ${highest}`,
+      `a command requires cluster version ${version}, but this build supports only up to ${highest}`,
     );
   }
   const tag = reader.u8();
@@ -115,7 +115,7 @@ export function decodeCommand(payload: Uint8Array, highest = Number.MAX_SAFE_INT
 
 function readBody(tag: number, reader: Reader, version: number): Command {
   const described = byTag.get(tag);
-  if (described === undefined) throw new DecodeError(`unknown type of command: ${tag}`);
+  if (described === undefined) throw new DecodeError(`unknown command type: ${tag}`);
   const { type, empty } = described;
   switch (type) {
     case 'txn':
@@ -126,7 +126,7 @@ function readBody(tag: number, reader: Reader, version: number): Command {
       const memberId = reader.text();
       const tag = reader.u8();
       const alarm = alarms[tag & ~byHandTag];
-      if (!alarm) throw new DecodeError('unknown kind of alarm');
+      if (!alarm) throw new DecodeError('unknown alarm type');
       return tag < byHandTag ? { type, memberId, alarm } : { type, memberId, alarm, byHand: true };
     }
     case 'auth':

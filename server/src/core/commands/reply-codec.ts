@@ -151,7 +151,7 @@ export function readAlarms(reader: Reader): Alarm[] {
     const memberId = reader.text();
     const tag = reader.u8();
     const alarm = alarms[tag & ~byHandTag];
-    if (alarm === undefined) throw new DecodeError('unknown kind of alarm');
+    if (alarm === undefined) throw new DecodeError('unknown alarm type');
     return tag < byHandTag ? { memberId, alarm } : { memberId, alarm, byHand: true };
   });
 }

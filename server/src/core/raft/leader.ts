@@ -216,7 +216,7 @@ export class Leader implements Role {
     const { log, membership } = this.#state;
     if (this.transferring) return 'leadership is being transferred';
     if (this.#membershipIndex > log.applying)
-      return 'the previous membership change is not applied yet';
+      return 'the previous membership change has not been applied yet';
     const next = changeMembership(membership, change);
     if ('refused' in next) return next.refused;
     this.#membershipIndex = log.lastIndex + 1;

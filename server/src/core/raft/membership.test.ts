@@ -51,7 +51,7 @@ function run(start: Membership, ...steps: MembershipChange[]): string {
 }
 
 const three = membershipOf(['1', '2', '3']);
-const joint = 'refused: a joint configuration must be left before the next change';
+const joint = 'refused: the cluster must leave the joint configuration before the next change';
 const noVoter = 'refused: a cluster needs at least one voter';
 
 const simpleCases: [name: string, start: Membership, change: string, result: string][] = [

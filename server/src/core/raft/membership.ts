@@ -62,7 +62,7 @@ export function changeMembership(
 ): Membership | { readonly refused: string } {
   if (change.changes.length === 0) return leave(current);
   if (isJoint(current))
-    return { refused: 'a joint configuration must be left before the next change' };
+    return { refused: 'the cluster must leave the joint configuration before the next change' };
   const next = withChanges(current, change.changes);
   if (next.voters.length === 0) return { refused: 'a cluster needs at least one voter' };
   const moved = symmetricDifference(current.voters, next.voters);

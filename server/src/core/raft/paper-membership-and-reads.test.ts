@@ -63,7 +63,7 @@ test('thesis 4.1: a membership change is refused until the previous one is appli
   const rig = leader();
   rig.act((raft) => raft.proposeMembership(change([add('4')])));
   const refused = rig.act((raft) => raft.proposeMembership(change([add('5')])));
-  assert.match(refused ?? '', /not applied yet/);
+  assert.match(refused ?? '', /not been applied yet/);
   rig.confirms('2', 2);
   assert.equal(
     rig.act((raft) => raft.proposeMembership(change([add('5')]))),
@@ -74,7 +74,7 @@ test('thesis 4.1: a membership change is refused until the previous one is appli
 test('thesis 4.1: a new leader refuses membership changes until the inherited entries are applied', () => {
   const rig = Rig.leader({ log: [1, 1] });
   const refused = rig.act((raft) => raft.proposeMembership(change([add('4')])));
-  assert.match(refused ?? '', /not applied yet/);
+  assert.match(refused ?? '', /not been applied yet/);
   rig.confirms('2', 3);
   assert.equal(
     rig.act((raft) => raft.proposeMembership(change([add('4')]))),

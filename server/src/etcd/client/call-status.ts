@@ -50,11 +50,11 @@ function decoded(message: string): string {
 
 /** @param error `reason` is OpenSSL's, such as "sslv3 alert bad certificate". */
 export function sentence(error: (Error & { code?: string; reason?: string }) | undefined): string {
-  if (error === undefined) return 'the connection broke';
+  if (error === undefined) return 'the connection was lost';
   if (error.cause instanceof Error) return sentence(error.cause);
   if (error.code === 'ECONNREFUSED') return 'connection refused';
   if (error.code === 'ECONNRESET') return 'connection reset';
   if (error.code === 'ENOTFOUND' || error.code === 'EAI_AGAIN') return 'no such host';
   if (error.reason !== undefined) return `TLS: ${error.reason}`;
-  return error.message || (error.code ?? 'the connection broke');
+  return error.message || (error.code ?? 'the connection was lost');
 }

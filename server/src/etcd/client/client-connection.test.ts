@@ -155,7 +155,7 @@ test('a server that exceeds the window of a stream is disconnected', async (t) =
   const answer = await socket.exchange(...frames);
   assert.equal(answer.at(-1)?.type, frameTypes.goaway);
   assert.equal(answer.at(-1)?.payload.readUInt32BE(4), errorCodes.flowControl);
-  assert.match(unread.error?.message ?? '', /window of a stream is exceeded/);
+  assert.match(unread.error?.message ?? '', /stream flow-control window was exceeded/);
 });
 
 test('GOAWAY ends the requests after its last stream, and the connection after the others', async (t) => {
@@ -296,7 +296,7 @@ test('a silent server is asked, and disconnected if it does not answer', async (
   assert.ok(response.isOpen);
   t.mock.timers.tick(100);
   await socket.exchange();
-  assert.equal(response.result?.message, 'the server does not respond');
+  assert.equal(response.result?.message, 'the server is not responding');
 });
 
 test('answers that arrive while the process is busy keep the connection', async (t) => {

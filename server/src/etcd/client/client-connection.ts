@@ -129,7 +129,7 @@ export class ClientConnection {
       {
         isUsed: () => !this.#hasSettings || this.#streams.size + this.#waiting.size > 0,
         ask: () => this.#ask(),
-        giveUp: () => this.close('the server does not respond'),
+        giveUp: () => this.close('the server is not responding'),
       },
       clock,
       patience,
@@ -218,7 +218,7 @@ export class ClientConnection {
     if (!this.#hasSettings) return true;
     const hasRoom = this.#streams.size < this.#streamsMax && this.#nextId <= windowMax;
     if (this.#question !== undefined && hasRoom && !this.#isRetired) {
-      this.#asked?.cancel(new GrpcError(grpcCodes.canceled, 'asked again'));
+      this.#asked?.cancel(new GrpcError(grpcCodes.canceled, 'superseded by a newer request'));
       this.#asked = new ClientStream(this.#host, this.#question, ignored);
       this.#asked.send(withPrefix(new Uint8Array()), true);
       this.#start(this.#asked);
@@ -332,7 +332,7 @@ export class ClientConnection {
     if (!this.#receiveWindow.take(payload.length)) {
       throw new Http2Error(
         errorCodes.flowControl,
-        'the flow-control window of the connection is exceeded',
+        'the connection flow-control window was exceeded',
       );
     }
     const more = this.#receiveWindow.giveBack(payload.length);
@@ -347,8 +347,7 @@ export class ClientConnection {
     if (stream === undefined) return;
     const headers = block.list?.response;
     if (headers !== undefined) stream.receiveHeaders(headers, block.isLast);
-    else
-      stream.cancel(new GrpcError(grpcCodes.internal, 'the headers of the response are invalid'));
+    else stream.cancel(new GrpcError(grpcCodes.internal, 'the response headers are invalid'));
   }
 
   #settings(flags: number, id: number, payload: Buffer): void {
@@ -374,7 +373,7 @@ export class ClientConnection {
   }
 
   #ping(flags: number, id: number, payload: Buffer): void {
-    if (id !== 0) throw protocolError('PING must not name a stream');
+    if (id !== 0) throw protocolError('PING must be sent on stream 0');
     checkSize(payload, 8);
     if (flags & frameFlags.ack) return this.#silence.heard();
     const answer = frameOf(frameTypes.ping, frameFlags.ack, 0, payload.length);
@@ -383,7 +382,7 @@ export class ClientConnection {
   }
 
   #goaway(id: number, payload: Buffer): void {
-    if (id !== 0) throw protocolError('GOAWAY must not name a stream');
+    if (id !== 0) throw protocolError('GOAWAY must be sent on stream 0');
     if (payload.length < 8) throw new Http2Error(errorCodes.frameSize, 'GOAWAY is incomplete');
     const reason = payload.toString('latin1', 8);
     const why = `the server is closing the connection${reason === '' ? '' : ` (${reason})`}`;
@@ -395,7 +394,7 @@ export class ClientConnection {
   #widen(id: number, payload: Buffer): void {
     checkSize(payload, 4);
     const bytes = payload.readUInt32BE(0) & windowMax;
-    if (bytes === 0) throw protocolError('WINDOW_UPDATE must not be 0');
+    if (bytes === 0) throw protocolError('the WINDOW_UPDATE increment must not be 0');
     if (id !== 0) this.#streamOf(id)?.widen(bytes);
     else if (!this.#sendWindow.widen(bytes)) {
       throw new Http2Error(errorCodes.flowControl, 'a flow-control window is too large');

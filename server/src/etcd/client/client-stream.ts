@@ -124,10 +124,7 @@ export class ClientStream {
   /** @param size number of bytes that count against the window, including the padding. */
   receiveData(body: Buffer, size: number, isLast: boolean): void {
     if (!this.#receiveWindow.take(size)) {
-      throw new Http2Error(
-        errorCodes.flowControl,
-        'the flow-control window of a stream is exceeded',
-      );
+      throw new Http2Error(errorCodes.flowControl, 'the stream flow-control window was exceeded');
     }
     try {
       if (body.length > 0) this.#listener.data(body, this);

@@ -32,7 +32,7 @@ export function urlOf(endpoint: string, isTls: boolean): string {
   const isPlain = url?.pathname === '/' && url.search === '' && url.username === '';
   if (url === undefined || !isPlain || !/^https?:$/.test(url.protocol) || /\s/.test(endpoint)) {
     throw new Error(
-      `the endpoint "${endpoint}" is not a valid address: write host:port, for example 127.0.0.1:2379`,
+      `the endpoint "${endpoint}" is not a valid address; use host:port, for example 127.0.0.1:2379`,
     );
   }
   const hasPort = url.port !== '' || /:(80|443)$/.test(text);

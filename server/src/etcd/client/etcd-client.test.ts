@@ -38,7 +38,7 @@ test('a call without a response does not end the others if there is no other end
   const client = new EtcdClient({ endpoints: ['a'], callTimeoutMs: 3_000, clock, dial });
   t.after(() => client.close());
   const slow = client.call(KV.method.put, {}, { timeoutMs: 60_000 });
-  const ended = assert.rejects(slow, /does not respond/);
+  const ended = assert.rejects(slow, /is not responding/);
   await clock.settle();
   const late = assert.rejects(client.call(KV.method.range, {}), {
     code: grpcCodes.deadlineExceeded,
@@ -62,7 +62,7 @@ test('a watch leaves a silent member within four seconds, and waits longer if al
   for (let round = 0; round < 3; round++) {
     const begun = clock.monotonicMs();
     const watch = client.open(Watch.method.watch);
-    const ended = assert.rejects(watch, /does not respond/).then(() => {
+    const ended = assert.rejects(watch, /is not responding/).then(() => {
       waits.push(clock.monotonicMs() - begun);
     });
     await clock.settle();

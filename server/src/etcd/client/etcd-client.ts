@@ -291,7 +291,7 @@ export class EtcdClient {
     if (open.length < connectionsMax && open[0]?.streamingMax !== 0) return;
     if (open.some(({ hasRoom }) => hasRoom)) return;
     const streams = open.reduce((sum, { streamingMax }) => sum + streamingMax, 0);
-    const sentence = `${this.endpoint} allows too few concurrent streams for another watch (connections: ${open.length}, watches: ${streams}): raise its limit (etcd: --max-concurrent-streams)`;
+    const sentence = `cannot open another watch: ${this.endpoint} has reached its concurrent stream limit (connections: ${open.length}, watches: ${streams}); raise the limit (--max-concurrent-streams in etcd)`;
     throw new GrpcError(grpcCodes.resourceExhausted, sentence);
   }
 
@@ -316,7 +316,7 @@ export class EtcdClient {
     const checked = this.#statusOf(connected, this.callTimeoutMs)
       .then((status) => {
         if (status.isLearner) {
-          throw new GrpcError(grpcCodes.unavailable, 'is a learner, which serves no requests');
+          throw new GrpcError(grpcCodes.unavailable, 'is a learner and does not serve requests');
         }
         checkMember(status, connected.endpoint);
       })
@@ -432,7 +432,7 @@ async function statusFromWatch(
       if (header === undefined) break;
       return create(StatusResponseSchema, { header, leader: someLeader });
     }
-    throw new GrpcError(grpcCodes.unavailable, 'the member does not tell its status');
+    throw new GrpcError(grpcCodes.unavailable, 'the member did not report its status');
   } catch (error) {
     if (!isLearnersRefusal(error)) throw error;
     return create(StatusResponseSchema, { leader: someLeader, isLearner: true });

@@ -100,7 +100,7 @@ export class EtcdStream<Method extends DescMethod> {
   }
 
   #reset(): void {
-    this.#stream.cancel(new GrpcError(grpcCodes.unavailable, 'the call was cancelled'));
+    this.#stream.cancel(new GrpcError(grpcCodes.unavailable, 'the call was canceled'));
   }
 
   /** Fails the call, notifies the client and returns the error. */

@@ -55,7 +55,7 @@ export class FrameWriter {
   reply(frame: Buffer): void {
     this.#unreadReplies++;
     if (this.#unreadReplies > unreadRepliesMax) {
-      throw new Http2Error(errorCodes.enhanceYourCalm, 'the server does not read acknowledgements');
+      throw new Http2Error(errorCodes.enhanceYourCalm, 'the server is not reading acknowledgments');
     }
     this.add(frame);
   }

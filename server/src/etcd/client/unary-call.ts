@@ -32,7 +32,7 @@ export function callUnary(
     const call = new UnaryCall(resolve, reject, options);
     const stream = connection.open(block, call);
     call.stopTimer = connection.clock.every(timeoutMs, () => {
-      const sentence = `no answer within ${timeoutMs} ms`;
+      const sentence = `no response within ${timeoutMs} ms`;
       stream.cancel(new GrpcError(grpcCodes.deadlineExceeded, sentence));
     });
     stream.send(withPrefix(message), true);

@@ -53,7 +53,7 @@ function hasMagic(meta: Buffer): boolean {
   return meta.length >= 4 && meta.readUInt32LE(0) === metaMagic;
 }
 
-/** Reads a bbolt database. All methods throw BackupError if it is damaged. */
+/** Reads a bbolt database. All methods throw BackupError if it is corrupt. */
 export class Database {
   readonly #file: ReadableFile;
   readonly #meta: Meta;
@@ -66,7 +66,7 @@ export class Database {
     if (pages * pageBytes > file.bytes) {
       throw this.#fault(
         file.bytes,
-        `the file ends, but its header says ${pages * pageBytes} bytes: it is truncated`,
+        `the file is truncated (its header specifies ${pages * pageBytes} bytes)`,
       );
     }
     for (const { flags, key, value } of this.#elements(this.#page(root))) {
@@ -94,7 +94,7 @@ export class Database {
     for (const { key, value } of this.#elements(page)) {
       // This also detects a page that is used twice.
       if (last !== undefined && Buffer.compare(last, key) >= 0) {
-        throw this.#fault(page.offset, `the keys of the bucket "${bucket}" are not in order`);
+        throw this.#fault(page.offset, `the keys in bucket "${bucket}" are out of order`);
       }
       last = key;
       yield { key, value };
@@ -108,7 +108,7 @@ export class Database {
       .sort((a, b) => b.transaction - a.transaction);
     const [newest] = found;
     if (newest === undefined) {
-      throw this.#fault(0, 'the checksum of the header does not match');
+      throw this.#fault(0, 'the header checksum does not match');
     }
     return newest;
   }
@@ -119,11 +119,11 @@ export class Database {
     if (meta.readBigUInt64LE(metaChecksumAt) !== metaChecksum(meta)) return undefined;
     const version = meta.readUInt32LE(4);
     if (version !== metaVersion) {
-      throw this.#fault(offset, `the database has the unknown version ${version}`);
+      throw this.#fault(offset, `the database version (${version}) is not supported`);
     }
     const pageBytes = meta.readUInt32LE(8);
     if (!pageSizes.includes(pageBytes)) {
-      throw this.#fault(offset, `the database has the unknown page size ${pageBytes}`);
+      throw this.#fault(offset, `the database page size (${pageBytes}) is not supported`);
     }
     return {
       pageBytes,
@@ -144,7 +144,7 @@ export class Database {
     const first = this.#file.read(offset, pageBytes);
     const overflow = first.readUInt32LE(12);
     if (this.#number(first, 0) !== id || id + overflow >= pages) {
-      throw this.#fault(offset, `page ${id} is damaged`);
+      throw this.#fault(offset, `page ${id} is corrupt`);
     }
     const bytes = overflow === 0 ? first : this.#file.read(offset, (1 + overflow) * pageBytes);
     return this.#parsed(bytes, offset);
@@ -155,7 +155,7 @@ export class Database {
     const page = { offset, kind: bytes.readUInt16LE(8), count: bytes.readUInt16LE(10), bytes };
     const isNode = page.kind === pageKinds.leaf || page.kind === pageKinds.branch;
     if (!isNode || pageHeaderBytes + page.count * elementBytes > bytes.length) {
-      throw this.#fault(offset, 'a page is damaged');
+      throw this.#fault(offset, 'a page is corrupt');
     }
     return page;
   }
@@ -174,7 +174,7 @@ export class Database {
       const at = pageHeaderBytes + next * elementBytes;
       if (page.kind === pageKinds.branch) {
         if (++read > this.#meta.pages || open.length === depthMax) {
-          throw this.#fault(page.offset, 'a page is used twice');
+          throw this.#fault(page.offset, 'a page is referenced twice');
         }
         open.push({ page: this.#page(this.#number(page.bytes, at + 8)), next: 0 });
         continue;
@@ -183,7 +183,8 @@ export class Database {
       const keyAt = at + bytes.readUInt32LE(at + 4);
       const valueAt = keyAt + bytes.readUInt32LE(at + 8);
       const end = valueAt + bytes.readUInt32LE(at + 12);
-      if (end > bytes.length) throw this.#fault(page.offset, 'a key or value exceeds its page');
+      if (end > bytes.length)
+        throw this.#fault(page.offset, 'a key or value extends past the end of its page');
       const flags = bytes.readUInt32LE(at);
       yield { flags, key: bytes.subarray(keyAt, valueAt), value: bytes.subarray(valueAt, end) };
     }

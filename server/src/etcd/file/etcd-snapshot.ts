@@ -41,7 +41,7 @@ export function readEtcdSnapshot(
   const database = new Database(file);
   for (const bucket of [buckets.key, buckets.meta]) {
     if (database.has(bucket)) continue;
-    const what = `the database has no bucket "${bucket}", so it is not of an etcd`;
+    const what = `the database has no "${bucket}" bucket, so it is not an etcd database`;
     throw new BackupError(file.name, 0, what);
   }
   const secret = verify(file);
@@ -81,7 +81,7 @@ export function readEtcdSnapshot(
   } catch (error) {
     const isInvalid = [RangeError, SyntaxError, DecodeError].some((type) => error instanceof type);
     if (!(isInvalid && error instanceof Error)) throw error;
-    throw new BackupError(file.name, 0, `a record of the database is invalid (${error.message})`);
+    throw new BackupError(file.name, 0, `a database record is invalid (${error.message})`);
   }
 }
 
@@ -93,7 +93,11 @@ function verify(file: ReadableFile): string {
   const extra = file.bytes % blockBytes;
   const covered = file.bytes - extra;
   if (extra !== 0 && extra !== digestBytes) {
-    throw new BackupError(file.name, covered, `${extra} bytes follow instead of a checksum`);
+    throw new BackupError(
+      file.name,
+      covered,
+      `found ${extra} trailing bytes where a checksum was expected`,
+    );
   }
   const digest = createHash('sha256');
   const secret = createHash('sha256').update('secret for tokens ');
@@ -106,7 +110,7 @@ function verify(file: ReadableFile): string {
     throw new BackupError(
       file.name,
       covered,
-      'the SHA-256 checksum of the file does not match its content',
+      "the file's SHA-256 checksum does not match its contents",
     );
   }
   return secret.digest('base64url');

@@ -105,6 +105,6 @@ test('the database of another program is refused with the missing bucket', () =>
   const read = (offset: number, length: number) => content.subarray(offset, offset + length);
   assert.throws(
     () => readEtcdSnapshot({ name: 'raft.db', bytes: content.length, read }),
-    /raft\.db is not .*the database has no bucket "key", so it is not of an etcd/,
+    /raft\.db is not .*the database has no "key" bucket, so it is not an etcd database/,
   );
 });

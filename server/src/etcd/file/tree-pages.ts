@@ -130,7 +130,7 @@ class LeafPage implements NewPage {
       writer.raw(row.key());
       row.writeValue(writer);
     }
-    assert(at + writer.length === keyAt, 'a row has another size than announced');
+    assert(at + writer.length === keyAt, 'a row does not have its declared size');
     writer.finish().copy(page, at);
     return page;
   }

@@ -7,10 +7,10 @@ export type Setting = readonly [id: number, value: number];
  * @throws Http2Error if the frame or a setting is invalid.
  */
 export function settingsIn(flags: number, stream: number, payload: Buffer): Setting[] | undefined {
-  if (stream !== 0) throw protocolError('SETTINGS must not name a stream');
+  if (stream !== 0) throw protocolError('SETTINGS must be sent on stream 0');
   const isAck = (flags & frameFlags.ack) !== 0;
   if (payload.length % 6 !== 0 || (isAck && payload.length > 0)) {
-    throw new Http2Error(errorCodes.frameSize, `SETTINGS may not have ${payload.length} bytes`);
+    throw new Http2Error(errorCodes.frameSize, `invalid SETTINGS length: ${payload.length} bytes`);
   }
   if (isAck) return undefined;
   const settings: Setting[] = [];
@@ -27,13 +27,10 @@ function checkSetting(id: number, value: number): void {
   if (id === settingIds.enablePush && value > 1)
     throw protocolError('SETTINGS_ENABLE_PUSH must be 0 or 1');
   if (id === settingIds.initialWindowSize && value > windowMax) {
-    throw new Http2Error(
-      errorCodes.flowControl,
-      `SETTINGS_INITIAL_WINDOW_SIZE may not be ${value}`,
-    );
+    throw new Http2Error(errorCodes.flowControl, `invalid SETTINGS_INITIAL_WINDOW_SIZE: ${value}`);
   }
   if (id === settingIds.frameSizeMax && (value < 2 ** 14 || value >= 2 ** 24)) {
-    throw protocolError(`SETTINGS_MAX_FRAME_SIZE may not be ${value}`);
+    throw protocolError(`invalid SETTINGS_MAX_FRAME_SIZE: ${value}`);
   }
 }
 
@@ -41,7 +38,7 @@ export function checkSize(payload: Buffer, bytes: number): void {
   if (payload.length === bytes) return;
   throw new Http2Error(
     errorCodes.frameSize,
-    `a frame must have ${bytes} bytes, got ${payload.length}`,
+    `the frame must be ${bytes} bytes long, got ${payload.length}`,
   );
 }
 

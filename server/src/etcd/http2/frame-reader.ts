@@ -30,7 +30,7 @@ export class FrameReader {
       }
       const length = bytes.readUIntBE(at, 3);
       if (length > frameBytesMax) {
-        const sentence = `a frame may have at most ${frameBytesMax} bytes, got ${length}`;
+        const sentence = `a frame must not exceed ${frameBytesMax} bytes, got ${length}`;
         throw new Http2Error(errorCodes.frameSize, sentence);
       }
       const begin = at + frameHeadBytes;

@@ -88,7 +88,8 @@ export class HeaderDecoder {
     }
     if (kind & 0x20) {
       const size = this.#number(5);
-      if (!isFirst || size > tableBytesMax) throw malformed('a misplaced or too large table size');
+      if (!isFirst || size > tableBytesMax)
+        throw malformed('a misplaced or oversized table size update');
       this.#tableBytesMax = size;
       this.#evict();
       return undefined;
@@ -101,7 +102,7 @@ export class HeaderDecoder {
       index <= staticFields.length
         ? staticFields[index - 1]
         : this.#table[this.#table.length - (index - staticFields.length)];
-    if (field === undefined) throw malformed(`the unknown index ${index}`);
+    if (field === undefined) throw malformed(`an unknown index (${index})`);
     return field;
   }
 
@@ -114,7 +115,7 @@ export class HeaderDecoder {
     const isHuffman = ((this.#bytes[this.#at] ?? 0) & 0x80) !== 0;
     const length = this.#number(7);
     const end = this.#at + length;
-    if (end > this.#bytes.length) throw malformed('a string without an end');
+    if (end > this.#bytes.length) throw malformed('a truncated string');
     const text = isHuffman
       ? decodeHuffman(this.#bytes.subarray(this.#at, end))
       : this.#bytes.toString('latin1', this.#at, end);

@@ -221,17 +221,17 @@ export class Http2Connection {
       case frameTypes.settings:
         return this.#settings(flags, id, payload);
       case frameTypes.pushPromise:
-        throw protocolError('a client may not send PUSH_PROMISE');
+        throw protocolError('a client must not send PUSH_PROMISE');
       case frameTypes.ping:
         return this.#ping(flags, id, payload);
       case frameTypes.goaway:
-        if (id !== 0) throw protocolError('GOAWAY must not name a stream');
+        if (id !== 0) throw protocolError('GOAWAY must be sent on stream 0');
         // The client opens no more streams, and closes the connection itself.
         return;
       case frameTypes.windowUpdate:
         return this.#widen(id, payload);
       case frameTypes.priority:
-        if (id === 0) throw protocolError('PRIORITY must name a stream');
+        if (id === 0) throw protocolError('PRIORITY must not be sent on stream 0');
         return checkSize(payload, 5);
       default:
       // Unknown frame types are ignored (RFC 9113, 5.5).
@@ -250,7 +250,7 @@ export class Http2Connection {
     if (!this.#receiveWindow.take(payload.length)) {
       throw new Http2Error(
         errorCodes.flowControl,
-        'the flow-control window of the connection is exceeded',
+        'the connection flow-control window was exceeded',
       );
     }
     if (stream === undefined) {
@@ -288,7 +288,7 @@ export class Http2Connection {
   }
 
   #open({ stream: id, isLast, list }: HeaderBlock): void {
-    if (id % 2 === 0) throw protocolError('streams of clients must have odd numbers');
+    if (id % 2 === 0) throw protocolError('client-initiated streams must have odd IDs');
     this.#lastStream = id;
     // GOAWAY named the last processed stream, so the client retries this request on another connection.
     if (this.#isClosing) return;
@@ -324,7 +324,7 @@ export class Http2Connection {
     this.#hasSettings = true;
     this.#settingsCount++;
     if (this.#settingsCount > settingsMax) {
-      throw new Http2Error(errorCodes.enhanceYourCalm, 'the client sends SETTINGS too often');
+      throw new Http2Error(errorCodes.enhanceYourCalm, 'the client sent too many SETTINGS frames');
     }
     // The acknowledgement must precede all frames that use the new settings.
     this.#sender.add(frameOf(frameTypes.settings, frameFlags.ack, 0, 0));
@@ -337,7 +337,7 @@ export class Http2Connection {
   }
 
   #ping(flags: number, id: number, payload: Buffer): void {
-    if (id !== 0) throw protocolError('PING must not name a stream');
+    if (id !== 0) throw protocolError('PING must be sent on stream 0');
     checkSize(payload, 8);
     if (flags & frameFlags.ack) {
       this.#pings.shift()?.();
@@ -354,7 +354,7 @@ export class Http2Connection {
     const bytes = payload.readUInt32BE(0) & windowMax;
     const stream = id === 0 ? undefined : this.#openStream(id);
     if (bytes === 0) {
-      if (id === 0) throw protocolError('WINDOW_UPDATE must not be 0');
+      if (id === 0) throw protocolError('the WINDOW_UPDATE increment must not be 0');
       stream?.reset(errorCodes.protocol);
     } else if (id === 0) {
       if (this.#sender.widen(bytes)) return;

@@ -122,7 +122,7 @@ function readFrom<Value extends object>(reader: ProtoReader, described: Message<
 
 function wordAt(words: readonly string[], at: number): string {
   const word = words[at];
-  if (word === undefined) throw new RangeError(`a field has the unknown value ${at}`);
+  if (word === undefined) throw new RangeError(`a field has an unknown value (${at})`);
   return word;
 }
 

@@ -114,7 +114,7 @@ export class Marker {
       return this.#wrote(Number(answer.header?.revision ?? 0n));
     }
     throw new MigrationError(
-      'another migration writes the same keys at the target: stop one of them',
+      'another migration is writing the same keys to the target; stop one of them',
     );
   }
 
@@ -131,7 +131,7 @@ function stateOf({ key, value }: KeyValue): MarkerValue {
     return { from: String(from), raisedTo: Number(raisedTo) || 0, request: String(request) };
   } catch {
     throw new MigrationError(
-      `the target's key ${JSON.stringify(Buffer.from(key).toString())} was not written by a migration: remove it, then try again`,
+      `the key ${JSON.stringify(Buffer.from(key).toString())} on the target was not written by a migration; delete it and try again`,
     );
   }
 }

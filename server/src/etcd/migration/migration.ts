@@ -105,7 +105,7 @@ export class Migration {
 
   /** Interrupts the migration. Another run can resume it. */
   stop(): void {
-    this.#abort.abort(new MigrationError('interrupted: run it again to continue'));
+    this.#abort.abort(new MigrationError('the migration was interrupted; run it again to resume'));
   }
 
   /**
@@ -118,7 +118,9 @@ export class Migration {
       return await this.#untilDone();
     } catch (error) {
       if (!(error instanceof SideError)) throw error;
-      throw new MigrationError(`the ${error.side} refuses: ${error.message}`, { cause: error });
+      throw new MigrationError(`the ${error.side} rejected the request: ${error.message}`, {
+        cause: error,
+      });
     } finally {
       // Cancels calls that still wait for a member.
       this.#abort.abort(new MigrationError('the migration has ended'));
@@ -141,7 +143,7 @@ export class Migration {
     // Clusters that were bootstrapped with the same configuration may have the same id.
     if (source.clusterId === target.clusterId && (await this.#marker.isAt(this.#source))) {
       await this.#marker.remove();
-      throw new MigrationError('source and target are the same cluster');
+      throw new MigrationError('the source and target are the same cluster');
     }
     await this.#raise(source.revision);
     if (this.#guard !== undefined) return;
@@ -170,8 +172,8 @@ export class Migration {
     if (count === 0) return;
     const more = count > named.length ? ` and ${count - named.length} more` : '';
     throw new MigrationError(
-      `locks at the source are held or have waiting clients: ${named.join(', ')}${more}. Release the locks, wait for ` +
-        'their release with --locks wait, or use --locks copy if these keys are not locks',
+      `some locks on the source are held or have waiters: ${named.join(', ')}${more}. Release them, use ` +
+        '--locks wait to wait until they are released, or use --locks copy if these keys are not locks',
     );
   }
 
@@ -182,8 +184,8 @@ export class Migration {
     if (found === undefined) return;
     const key = textOf(found.key);
     throw new MigrationError(
-      `the target has keys under this prefix, such as ${key}: keys that do not exist at the source would be deleted. Delete them yourself, or ` +
-        'add --overwrite',
+      `the target already has keys under this prefix, such as ${key}, and any that do not ` +
+        'exist on the source would be deleted. Delete them yourself, or pass --overwrite',
     );
   }
 
@@ -192,7 +194,7 @@ export class Migration {
     if (this.#options.overwrite) return;
     if (!isSameSource) {
       throw new MigrationError(
-        'an unfinished migration from another source has written these keys of the target: finish it, or add --overwrite',
+        'these keys on the target were written by an unfinished migration from a different source; finish that migration, or pass --overwrite',
       );
     }
     const last = this.#marker.revision;
@@ -250,7 +252,7 @@ export class Migration {
       const since = await this.#changeSince(revision, compared);
       if (since !== undefined) {
         if (since === 'put') busy++;
-        this.#reportRestart(`keys were ${since} at the source after both sides were compared`);
+        this.#reportRestart(`keys were ${since} on the source after both sides were compared`);
         continue;
       }
       // The watch delivers earlier writes of other clients before this write.
@@ -261,8 +263,8 @@ export class Migration {
       return { revision, targetRevision, keys: compared.keys, leases, changes };
     }
     throw new MigrationError(
-      'clients still write to the source: each comparison found new changes. Stop them, ' +
-        'then run this again',
+      'clients are still writing to the source (every comparison ' +
+        'found new changes). Stop them, then run the migration again',
     );
   }
 
@@ -372,7 +374,7 @@ export class Migration {
         if (reached < goal || this.#waitsForLocks()) continue;
         return { why: 'caught up', changes, puts: this.#writer.puts - before.puts };
       }
-      throw new MigrationError('the watch of the source ended');
+      throw new MigrationError('the watch on the source ended unexpectedly');
     } finally {
       feed.close();
     }
@@ -416,7 +418,7 @@ export class Migration {
     this.#reportRestart(
       foreign.isUnknown
         ? 'the target compacted history before it was checked'
-        : 'keys of the target were deleted, perhaps because a lease expired',
+        : 'keys were deleted on the target, possibly because a lease expired',
     );
     return true;
   }
@@ -424,8 +426,9 @@ export class Migration {
 
 function writtenByOthers({ key, revision }: Pick<Pair, 'key' | 'revision'>): MigrationError {
   return new MigrationError(
-    `another client writes to the target: ${textOf(key)} at revision ${revision}. No client may write there before the ` +
-      'cut-over: stop it, then run this again with --overwrite, which resets these keys to their values at the source',
+    `another client is writing to the target (${textOf(key)} at revision ` +
+      `${revision}), which is not allowed before the cutover. Stop that client, ` +
+      'then rerun with --overwrite to reset these keys to their values on the source',
   );
 }
 

@@ -38,9 +38,10 @@ export async function raiseByWriting(
   const missing = revision - now;
   if (missing > writesMax) {
     throw new MigrationError(
-      `the target's revision is ${now}, the source's ${source}: clients that remember revisions would miss ` +
-        'events, and a running etcd can only be raised by that many writes. Start with one that was restored with ' +
-        '"etcdutl snapshot restore --bump-revision", or add --lower-revision and restart all clients',
+      `the target is at revision ${now} but the source is at ${source}, so clients ` +
+        'that track revisions would miss events. Catching up would take too many ' +
+        'writes on a running etcd cluster. Use a target restored with "etcdutl snapshot ' +
+        'restore --bump-revision", or pass --lower-revision and restart all clients',
     );
   }
   const key = arrayOf(at.scratch);

@@ -34,7 +34,7 @@ export class SilentError extends Error {
   override readonly name = 'SilentError';
 
   constructor(side: SideName, endpoints: readonly string[], why: string) {
-    super(`the ${side} does not answer at ${endpoints.join(', ')} (${why})`);
+    super(`cannot reach the ${side} at ${endpoints.join(', ')} (${why})`);
   }
 }
 

@@ -116,8 +116,8 @@ function isTooLarge(error: unknown): boolean {
 
 function tooLarge({ key, value }: Pair): MigrationError {
   return new MigrationError(
-    `${textOf(key)} is too large for the target: its value has ${value.length} bytes. Make it smaller at the ` +
-      'source, or remove it there',
+    `${textOf(key)} is too large for the target (its value is ` +
+      `${value.length} bytes). Shrink or delete it on the source`,
   );
 }
 

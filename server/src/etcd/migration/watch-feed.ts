@@ -120,7 +120,7 @@ export class WatchFeed {
   #itemOf(answer: WatchResponse): FeedItem | undefined {
     if (answer.canceled) {
       if (answer.compactRevision > 0n) return { type: 'overtaken' };
-      throw new GrpcError(refusedCode, answer.cancelReason || 'the watch was cancelled');
+      throw new GrpcError(refusedCode, answer.cancelReason || 'the watch was canceled');
     }
     if (answer.created) return undefined;
     const revision = Number(answer.header?.revision ?? 0n);

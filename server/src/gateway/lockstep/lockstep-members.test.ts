@@ -127,7 +127,7 @@ test('the calls of a silent member fail after 5 s, and the next one runs elsewhe
   const received = new Promise<void>((resolve) => {
     first.answer = () => resolve();
   });
-  const lost = assert.rejects(put(), { code: 'timeout', message: /does not respond/ });
+  const lost = assert.rejects(put(), { code: 'timeout', message: /is not responding/ });
   await received;
   await clock.advance(5_000);
   await lost;
@@ -142,7 +142,7 @@ test('a member of another cluster or without a leader is not used if there is a 
   assert.equal(await open(t, [foreign, alone]).put(), 'alone');
   await assert.rejects(open(t, [foreign]).put(), {
     code: 'no_leader',
-    message: /belongs to another cluster, 8/,
+    message: /belongs to a different cluster \(8\)/,
   });
 });
 

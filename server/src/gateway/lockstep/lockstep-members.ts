@@ -165,7 +165,7 @@ export class LockstepMembers {
     post: (url: string, started: (call: ClientRequest) => void) => Promise<string>,
   ): Promise<string> {
     const limited = (call: ClientRequest): void => {
-      call.setTimeout(transferMsMax, () => call.destroy(new Error('the member does not respond')));
+      call.setTimeout(transferMsMax, () => call.destroy(new Error('the member is not responding')));
     };
     let refusal = new TableError('no_leader');
     for (const url of this.#options.urls) {
@@ -192,7 +192,7 @@ function authorization(token: string | undefined): { readonly authorization?: st
 }
 
 function lost(url: string, { isSent, message }: LostCallError): TableError {
-  const sentence = `the member at ${url} did not answer: ${message}`;
+  const sentence = `the member at ${url} did not respond: ${message}`;
   return new TableError(isSent ? 'timeout' : 'no_leader', sentence);
 }
 

@@ -76,7 +76,7 @@ export class MemberConnection {
     }
     // Serializable reads need no leader.
     if (leaderless !== undefined) return this.#use(leaderless);
-    throw new TableError('no_leader', `no member of the cluster answers: ${reasons.join('; ')}`);
+    throw new TableError('no_leader', `cannot reach any cluster member: ${reasons.join('; ')}`);
   }
 
   #use(link: MemberLink): MemberLink {
@@ -106,7 +106,7 @@ export class MemberConnection {
     this.#options.heartbeat(heartbeat);
     if (heartbeat.clusterId !== this.#options.clusterId) {
       link.close();
-      this.leave(link, `belongs to another cluster, ${heartbeat.clusterId}`);
+      this.leave(link, `belongs to a different cluster (${heartbeat.clusterId})`);
       return;
     }
     const { hasLeader } = heartbeat;
@@ -120,7 +120,7 @@ export class MemberConnection {
     this.#stopTicks();
     for (const [link, settle] of [...this.#opening]) {
       link.close();
-      settle({ reason: 'the gateway stops' });
+      settle({ reason: 'the gateway is shutting down' });
     }
     this.#link?.close();
     this.#link = undefined;

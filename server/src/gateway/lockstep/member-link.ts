@@ -82,8 +82,8 @@ export class MemberLink {
 
   #tick(): void {
     if (++this.#silentTicks < silentTicksMax) return;
-    for (const call of this.#calls) call.destroy(new Error('the member does not respond'));
-    this.#end('the member does not respond');
+    for (const call of this.#calls) call.destroy(new Error('the member is not responding'));
+    this.#end('the member is not responding');
   }
 
   #end(reason: string): void {

@@ -89,7 +89,7 @@ export class MemberRequests {
 export function textOf(response: IncomingMessage): Promise<string> {
   return new Promise((resolve, reject) => {
     // The connection broke before this call.
-    if (response.destroyed) reject(new LostCallError('the connection broke', true));
+    if (response.destroyed) reject(new LostCallError('the connection was lost', true));
     const chunks: Buffer[] = [];
     response.on('data', (chunk: Buffer) => chunks.push(chunk));
     response.on('end', () => resolve(Buffer.concat(chunks).toString()));
@@ -99,7 +99,7 @@ export function textOf(response: IncomingMessage): Promise<string> {
 
 /** A host name with several addresses has an error for each of them, and no message. */
 function reasonOf(error: NodeJS.ErrnoException): string {
-  return error.message || (error.code ?? 'the connection broke');
+  return error.message || (error.code ?? 'the connection was lost');
 }
 
 /** The backup of a member, as it arrives. */
@@ -121,7 +121,7 @@ export class MemberSnapshot implements SnapshotStream {
       return done === true ? undefined : value;
     } catch (error) {
       const reason = messageOf(error);
-      throw new TableError('server_stopped', `the member ended the snapshot: ${reason}`);
+      throw new TableError('server_stopped', `the member aborted the snapshot: ${reason}`);
     }
   }
 

@@ -237,8 +237,8 @@ function rangeOf(key: ByteString): TxnOperation {
 function receiptsDenied(): TableError {
   return new TableError(
     'permission_denied',
-    'etcdserver: permission denied; a role of the user needs "readwrite" on the keys with the prefix ' +
-      `"${receiptPrefix.replace('\xff', '\\xff')}", where the gateway records which writes have run`,
+    'etcdserver: permission denied; the user needs a role with "readwrite" permission on the key ' +
+      `prefix "${receiptPrefix.replace('\xff', '\\xff')}", where the gateway records completed writes`,
   );
 }
 
@@ -247,7 +247,7 @@ function explained(error: unknown): unknown {
   if (!(error instanceof TableError) || error.code !== 'no_space') return error;
   return new TableError(
     'no_space',
-    `${error.message}; the gateway cannot record writes, not even deletes and compactions: free space with lockstep or etcdctl, ` +
-      'or with a client that has the option "exactlyOnce: false"',
+    `${error.message}; the gateway cannot record any writes, including deletes and ` +
+      'compactions. Free up space using lockstep, etcdctl, or a client with "exactlyOnce: false"',
   );
 }

@@ -90,7 +90,7 @@ export class OnceStore implements Pick<Store, 'run'> {
       if (request.isLarge)
         throw new TableError(
           'unsupported',
-          'a gateway takes no large transactions, because an etcd does not',
+          'large transactions are not available through a gateway because etcd does not support them',
         );
       const txn = userTxn(request);
       if (once !== undefined && !isReadOnly(txn)) return this.#writeTxn(txn, once);
@@ -176,8 +176,8 @@ function explainOperations(error: unknown): never {
   if (!(error instanceof TableError) || error.code !== 'too_many_operations') throw error;
   throw new TableError(
     error.code,
-    'etcdserver: too many operations in txn request; through a gateway, the maximum is 3 less than --max-txn-ops of etcd (by default 125), ' +
-      'because the record of the transaction needs these',
+    'etcdserver: too many operations in txn request; the gateway uses 3 operations to record ' +
+      "each transaction, so the maximum is etcd's --max-txn-ops minus 3 (125 by default)",
   );
 }
 
@@ -191,5 +191,5 @@ function replyOf<Type extends TxnOperationReply['type']>(
   type: Type,
 ): TypedReply<Type> {
   if (result?.type === type) return result.reply as TypedReply<Type>;
-  throw new TableError('internal', `the store returned no result of the operation "${type}"`);
+  throw new TableError('internal', `the store returned no result for the "${type}" operation`);
 }

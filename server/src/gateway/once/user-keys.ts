@@ -20,7 +20,7 @@ export function checkUserKey(key: ByteString): void {
   if (key < userKeysEnd) return;
   throw new TableError(
     'invalid_params',
-    'a key must not start with the byte 0xFF: the gateway stores its records of writes there',
+    'keys must not start with the byte 0xFF, which the gateway reserves for its write records',
   );
 }
 

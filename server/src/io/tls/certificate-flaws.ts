@@ -32,8 +32,7 @@ export function firstToExpireOf(all: readonly X509Certificate[]): X509Certificat
 }
 
 export function timeFlaw({ validFrom, validTo }: Validity): Flaw | undefined {
-  if (Date.parse(validTo) < Date.now())
-    return { kind: 'time', text: `has expired: it was valid until ${validTo}` };
+  if (Date.parse(validTo) < Date.now()) return { kind: 'time', text: `expired on ${validTo}` };
   if (Date.parse(validFrom) > Date.now())
     return { kind: 'time', text: `is not valid before ${validFrom}; check the system clock` };
   return undefined;
@@ -42,13 +41,16 @@ export function timeFlaw({ validFrom, validTo }: Validity): Flaw | undefined {
 function nameFlaw(certificate: X509Certificate, host: string): Flaw | undefined {
   const match = isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host);
   if (match !== undefined) return undefined;
-  const names = certificate.subjectAltName ?? 'no name';
-  const text = `is for ${names}, but others connect to ${host}: they will refuse it`;
+  const names = certificate.subjectAltName ?? 'no host name';
+  const text = `is valid for ${names} but not for the advertised host ${host}, so connections will fail verification`;
   return { kind: 'name', text };
 }
 
 function usageFlaw(certificate: X509Certificate, usage: Usage): Flaw | undefined {
   // Node's `keyUsage` is the extended key usage. A certificate without it allows every usage.
   if (certificate.keyUsage?.includes(usageIds[usage]) ?? true) return undefined;
-  return { kind: usage, text: `lacks the extended key usage ${usage}: others will refuse it` };
+  return {
+    kind: usage,
+    text: `is missing the ${usage} extended key usage, so connections will fail verification`,
+  };
 }

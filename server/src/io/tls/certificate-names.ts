@@ -34,7 +34,7 @@ export function nameRefusal(
   certificate: X509Certificate | undefined,
   allowed: AllowedNames,
 ): string | undefined {
-  if (certificate === undefined) return 'it sent no certificate';
+  if (certificate === undefined) return 'it did not present a certificate';
   const wanted = allowed.names.join(', ');
   if (allowed.kind === 'cn') {
     const name = onlyCommonName(certificate);

@@ -12,24 +12,24 @@ export function clientRefusal(error: NodeJS.ErrnoException, socket: TLSSocket): 
 export function handshakeFailure(error: NodeJS.ErrnoException): string {
   switch (error.code) {
     case 'ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE':
-      return 'it sent no certificate';
+      return 'it did not present a certificate';
     case 'CERT_HAS_EXPIRED':
       return 'its certificate has expired';
     case 'CERT_NOT_YET_VALID':
       return 'its certificate is not valid yet';
     case 'CERT_REVOKED':
-      return 'its certificate was revoked';
+      return 'its certificate has been revoked';
     case 'SELF_SIGNED_CERT_IN_CHAIN':
     case 'DEPTH_ZERO_SELF_SIGNED_CERT':
     case 'UNABLE_TO_VERIFY_LEAF_SIGNATURE':
     case 'UNABLE_TO_GET_ISSUER_CERT':
     case 'UNABLE_TO_GET_ISSUER_CERT_LOCALLY':
     case 'CERT_SIGNATURE_FAILURE':
-      return `its certificate is not signed by a trusted authority (${error.code})`;
+      return `its certificate is not signed by a trusted CA (${error.code})`;
     case 'INVALID_PURPOSE':
-      return 'its certificate has the wrong extended key usage: members need serverAuth and clientAuth';
+      return 'its certificate has the wrong extended key usage (members need both serverAuth and clientAuth)';
     case 'ERR_TLS_CERT_ALTNAME_INVALID':
-      return `its certificate is for another name: ${namesIn(error)}`;
+      return `its certificate does not match the host name: ${namesIn(error)}`;
     case 'ERR_SSL_WRONG_VERSION_NUMBER':
     case 'ERR_SSL_HTTP_REQUEST':
       return 'it does not use TLS';
@@ -46,7 +46,7 @@ export function handshakeFailure(error: NodeJS.ErrnoException): string {
 function namesIn(error: Error & { host?: string; cert?: { subjectaltname?: string } }): string {
   const { host, cert, message } = error;
   if (cert?.subjectaltname === undefined) return message.replace(/^.*altnames?: /i, '');
-  return `it has ${cert.subjectaltname}, but not ${host}`;
+  return `it covers ${cert.subjectaltname}, but not ${host}`;
 }
 
 /** Returns true if the bytes start a TLS handshake record (RFC 8446, 5.1). */

@@ -14,7 +14,8 @@ export async function readTextOf(what: string, file: string): Promise<string> {
 export async function readFileOf(what: string, file: string): Promise<Buffer> {
   try {
     const { size } = await stat(file);
-    if (size > fileBytesMax) throw new Error(`it has ${size} bytes; the limit is ${fileBytesMax}`);
+    if (size > fileBytesMax)
+      throw new Error(`the file is ${size} bytes; the limit is ${fileBytesMax}`);
     return await readFile(file);
   } catch (error) {
     const reason = messageOf(error);
@@ -31,7 +32,7 @@ export function certificatesIn(pem: string, file: string): [X509Certificate, ...
     throw new Error(`${file} contains an invalid certificate`, { cause: error });
   }
   throw new Error(
-    `${file} contains no certificate: it must be in PEM format and begin with "-----BEGIN CERTIFICATE-----"`,
+    `${file} does not contain a certificate; expected PEM format, starting with "-----BEGIN CERTIFICATE-----"`,
   );
 }
 
@@ -42,7 +43,7 @@ function privateKeyIn(pem: string, file: string): KeyObject {
     const isEncrypted = /ENCRYPTED/.test(pem);
     const why = isEncrypted
       ? 'is encrypted; decrypt it first'
-      : 'contains no private key in PEM format';
+      : 'does not contain a PEM private key';
     throw new Error(`${file} ${why}`, { cause: error });
   }
 }

@@ -38,13 +38,10 @@ test('a damaged file is refused, because it may lack revoked certificates', () =
   for (let length = 1; length < der.length; length++) {
     assert.throws(() => readRevocationLists(der.subarray(0, length)));
   }
-  assert.throws(
-    () => readRevocationLists(Buffer.from(withTwo + empty.slice(0, 300))),
-    /incomplete/,
-  );
-  assert.throws(() => readRevocationLists(Buffer.of()), /neither in DER nor in PEM/);
+  assert.throws(() => readRevocationLists(Buffer.from(withTwo + empty.slice(0, 300))), /truncated/);
+  assert.throws(() => readRevocationLists(Buffer.of()), /not in DER or PEM/);
   const certificate = withTwo.replaceAll('X509 CRL', 'CERTIFICATE');
-  assert.throws(() => readRevocationLists(Buffer.from(certificate)), /neither in DER nor in PEM/);
+  assert.throws(() => readRevocationLists(Buffer.from(certificate)), /not in DER or PEM/);
 });
 
 test('serial numbers are compared without leading zeros', () => {

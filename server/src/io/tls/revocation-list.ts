@@ -28,10 +28,10 @@ const certificateIssuer = Buffer.from('0603551d1d', 'hex');
 export function readRevocationLists(bytes: Buffer): readonly RevocationList[] {
   if (bytes[0] === tags.sequence) return [readList(bytes)];
   const [, ...blocks] = bytes.toString('latin1').split('-----BEGIN X509 CRL-----');
-  if (blocks.length === 0) throw new Error('it is neither in DER nor in PEM format');
+  if (blocks.length === 0) throw new Error('it is not in DER or PEM format');
   return blocks.map((block) => {
     const [base64 = '', end] = block.split('-----END X509 CRL-----');
-    if (end === undefined) throw new Error('it is incomplete');
+    if (end === undefined) throw new Error('it is truncated');
     return readList(Buffer.from(base64, 'base64'));
   });
 }
@@ -95,7 +95,7 @@ function readList(der: Buffer): RevocationList {
   const isTime = ({ tag }: Element): boolean =>
     tag === tags.utcTime || tag === tags.generalizedTime;
   const [thisUpdate, nextUpdate] = fields.filter(isTime).map(dateOf);
-  if (thisUpdate === undefined) throw new Error('it has no time');
+  if (thisUpdate === undefined) throw new Error('its thisUpdate field is missing');
   const revoked = fields.slice(fields.findLastIndex(isTime) + 1);
   const entries = revoked.find(({ tag }) => tag === tags.sequence);
   const serials = (entries === undefined ? [] : elementsOf(entries.content)).map((entry) => {
@@ -114,10 +114,10 @@ function elementsOf(der: Buffer): Element[] {
     const [tag = 0, short = 0] = der.subarray(at, at + 2);
     const lengthBytes = short < 0x80 ? 0 : short - 0x80;
     const start = at + 2 + lengthBytes;
-    if (start > der.length || lengthBytes > 4) throw new Error('it is incomplete');
+    if (start > der.length || lengthBytes > 4) throw new Error('it is truncated');
     const length = lengthBytes === 0 ? short : der.readUIntBE(at + 2, lengthBytes);
     at = start + length;
-    if (at > der.length) throw new Error('it is incomplete');
+    if (at > der.length) throw new Error('it is truncated');
     elements.push({ tag, content: der.subarray(start, at) });
   }
   return elements;
@@ -137,6 +137,6 @@ function dateOf({ tag, content }: Element): Date {
     '$1-$2-$3T$4:$5:$6Z',
   );
   const date = new Date(iso);
-  if (Number.isNaN(date.getTime())) throw new Error(`it has an invalid time (${text})`);
+  if (Number.isNaN(date.getTime())) throw new Error(`it contains an invalid timestamp (${text})`);
   return date;
 }

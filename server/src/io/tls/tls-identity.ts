@@ -32,7 +32,7 @@ export interface TlsIdentityOptions {
   readonly purpose?: Purpose | undefined;
   readonly minVersion: 'TLSv1.2' | 'TLSv1.3';
   readonly maxVersion: 'TLSv1.2' | 'TLSv1.3';
-  /** Allowed ciphers in OpenSSL's format; undefined for those of Node. */
+  /** Allowed ciphers in OpenSSL format; undefined uses Node's defaults. */
   readonly ciphers?: string | undefined;
 }
 
@@ -122,7 +122,7 @@ export class TlsIdentity {
     if (crlFile === undefined && allowedNames === undefined) return undefined;
     // On the side that has dialed, Node returns the certificate only once.
     const certificate = socket.getPeerX509Certificate();
-    if (isRevoked(certificate, this.#loaded.revoked)) return 'its certificate was revoked';
+    if (isRevoked(certificate, this.#loaded.revoked)) return 'its certificate has been revoked';
     if (crlFile !== undefined) {
       this.#revocable.set(socket, certificate);
       socket.once('close', () => this.#revocable.delete(socket));
@@ -159,7 +159,7 @@ export class TlsIdentity {
       this.#use(loaded);
       this.#refusedStamp = '';
       this.#events.reloaded(
-        `new connections use the new certificate in ${this.#options.certFile}, valid until ${this.#loaded.firstToExpire.own.validTo}`,
+        `reloaded the certificate in ${this.#options.certFile} for new connections; it is valid until ${this.#loaded.firstToExpire.own.validTo}`,
       );
       this.#warnOfExpiry();
     } catch (error) {
@@ -167,7 +167,7 @@ export class TlsIdentity {
       this.#refusedStamp = stamp;
       const reason = messageOf(error);
       this.#events.warned(
-        `the old certificate stays in use, because the new files are invalid: ${reason}`,
+        `keeping the previous certificate because the new files are invalid: ${reason}`,
       );
       await this.#applyRevocations();
     }
@@ -193,7 +193,7 @@ export class TlsIdentity {
     if (this.#flawedStamp === stamp) return;
     this.#flawedStamp = stamp;
     this.#events.warned(
-      `the old certificate stays in use, because the new one in ${this.#options.certFile} ${flaw.text}`,
+      `keeping the previous certificate because the new one in ${this.#options.certFile} ${flaw.text}`,
     );
     this.#use({ ...(await load(this.#options, this.#loaded.pair)), stamp: '' });
   }
@@ -205,7 +205,7 @@ export class TlsIdentity {
     if (revoked.length === 0) return;
     for (const [socket] of revoked) socket.destroy();
     this.#events.reloaded(
-      `closed the connections whose certificates ${this.#options.crlFile} revokes: ${revoked.length}`,
+      `closed ${revoked.length} connection(s) using a certificate revoked in ${this.#options.crlFile}`,
     );
   }
 
@@ -231,7 +231,7 @@ export class TlsIdentity {
 function nearExpiry({ validFrom, validTo }: Validity): string | undefined {
   const [from, to] = [Date.parse(validFrom), Date.parse(validTo)];
   if (to - Date.now() >= Math.min(warnMsMax, (to - from) / 4)) return undefined;
-  return `expires on ${validTo}: replace the file (no restart needed)`;
+  return `expires on ${validTo}; replace the file (no restart needed)`;
 }
 
 interface FirstToExpire {
@@ -259,7 +259,7 @@ async function load(options: TlsIdentityOptions, pair?: Loaded['pair']): Promise
   const [cert, key, ca, lists] = await Promise.all([
     pair?.cert ?? readTextOf('certificate', certFile),
     pair?.key ?? readTextOf('private key', keyFile),
-    caFile === undefined ? undefined : readTextOf('trusted authority', caFile),
+    caFile === undefined ? undefined : readTextOf('CA certificate', caFile),
     crlFile === undefined ? [] : readLists(crlFile),
   ]);
   const chain = certificatesIn(cert, certFile);
@@ -280,7 +280,7 @@ async function load(options: TlsIdentityOptions, pair?: Loaded['pair']): Promise
     createSecureContext(context);
   } catch (error) {
     const reason = messageOf(error);
-    throw new Error(`${certFile} cannot be used: ${reason}`, { cause: error });
+    throw new Error(`cannot use ${certFile}: ${reason}`, { cause: error });
   }
   const [own = leaf, firstCa] = [chain, trusted].map(firstToExpireOf);
   return {
@@ -314,7 +314,9 @@ async function readLists(file: string): Promise<readonly RevocationList[]> {
     return readRevocationLists(bytes);
   } catch (error) {
     const reason = messageOf(error);
-    throw new Error(`${file} contains no valid revocation list: ${reason}`, { cause: error });
+    throw new Error(`${file} does not contain a valid revocation list: ${reason}`, {
+      cause: error,
+    });
   }
 }
 

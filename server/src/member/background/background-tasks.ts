@@ -273,15 +273,15 @@ export class BackgroundTasks {
     const { alarms, stateBytes } = this.#events.machine();
     const problems = alarms.list().map(({ alarm, memberId }) => {
       const name = nameOf(memberId);
-      if (alarm !== 'corrupt') return `alarm ${alarm} of member ${name}`;
+      if (alarm !== 'corrupt') return `${alarm} alarm on member ${name}`;
       return (
-        `alarm ${alarm} of member ${name}: its data contradicts that of the others, and it does not serve clients. ` +
-        `Its log has the reason; to repair it, run "lockstep member replace ${name}"`
+        `${alarm} alarm on member ${name}: its data has diverged from the other members, so it is not ` +
+        `serving clients. See its log for the cause. To repair it, run "lockstep member replace ${name}"`
       );
     });
     if (this.#options.archiveRetentionMs > 0 && this.#clusterVersion < erasureSince)
       problems.push(
-        `--archive-retention-ms has no effect before cluster version ${erasureSince}: upgrade all members`,
+        `--archive-retention-ms has no effect until the cluster reaches version ${erasureSince}; upgrade all members`,
       );
     const { disk, quota } = this.#events;
     return [

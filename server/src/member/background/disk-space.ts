@@ -156,18 +156,18 @@ export class DiskSpace {
       .filter((id) => this.isTooSmall(id))
       .map(
         (id) =>
-          `member ${nameOf(id)} stays a learner, because its disk has too little room for the keys and their history: free or add disk space`,
+          `member ${nameOf(id)} cannot be promoted from learner because it does not have enough disk space for the keys and their history; free up or add disk space`,
       );
     return [...this.#ownProblems(), ...learners];
   }
 
   #ownProblems(): string[] {
-    const disk = `the disk of ${this.#host.wal.location}`;
-    const free = `with ${mebibytes(this.freeBytes)} MiB free`;
-    if (this.isFull) return [`${disk} is nearly full, ${free}: free disk space, or delete keys`];
+    const disk = `the disk holding ${this.#host.wal.location}`;
+    const free = `(${mebibytes(this.freeBytes)} MiB free)`;
+    if (this.isFull) return [`${disk} is nearly full ${free}; free up disk space or delete keys`];
     if (!this.isTooSmall(this.#host.options.memberId)) return [];
     return [
-      `${disk} has too little room for the keys and their history, ${free}: free or add disk space, or this member stops when the disk is full`,
+      `${disk} does not have enough space for the keys and their history ${free}. Free up or add disk space, or this member will stop when the disk fills up`,
     ];
   }
 

@@ -32,7 +32,7 @@ export function discardSentence(
   nameOf: (memberId: MemberId) => string,
 ): string {
   const names = memberIds.map(nameOf).sort().join(', ');
-  const place = memberIds.length === 1 ? of : `${of}s`;
-  const remedy = of === 'disk' ? 'free or add disk space' : 'raise the quota';
-  return `old history was discarded early, for lack of room in the ${place} of ${names}: to keep more, ${remedy}`;
+  const space = of === 'disk' ? 'disk space' : 'quota';
+  const remedy = of === 'disk' ? 'free up or add disk space' : 'raise the quota';
+  return `history was compacted early because ${names} ran low on ${space}; to retain more history, ${remedy}`;
 }

@@ -36,5 +36,5 @@ export class HeldWrites {
 }
 
 function busy(): TableError {
-  return new TableError('too_many_requests', 'the member is making room on its disk; try again');
+  return new TableError('too_many_requests', 'the member is reclaiming disk space; try again');
 }

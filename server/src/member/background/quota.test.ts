@@ -36,7 +36,10 @@ test('writes stop at the quota that a majority has, and history goes at the one 
 test('a member stops for its memory only if the others have more', () => {
   const smallest = quotaWith({ b: 200, c: 200 });
   assert.equal(smallest.reasonToStop(149 * mebibyte), undefined);
-  assert.match(smallest.reasonToStop(150 * mebibyte) ?? '', /holds only 150\.0 MiB/);
+  assert.match(
+    smallest.reasonToStop(150 * mebibyte) ?? '',
+    /only has enough memory for 150\.0 MiB/,
+  );
   assert.equal(quotaWith({ b: 100, c: 200 }).reasonToStop(150 * mebibyte), undefined);
 });
 
@@ -65,9 +68,9 @@ test('the alarm is raised at the quota and cleared at nine tenths of it', () => 
 
 test('the warning starts at four fifths of the quota and says which writes are refused', () => {
   assert.equal(warning(80 * mebibyte - 1), undefined);
-  assert.match(warning(80 * mebibyte) ?? '', /takes 80\.0 MiB, 80 % .* 100\.0 MiB: at 100 %/);
-  assert.match(warning(100 * mebibyte - 1) ?? '', / 99 % .*: at 100 %/);
-  assert.match(warning(100 * mebibyte) ?? '', / 100 % .*: writes that need room are refused/);
+  assert.match(warning(80 * mebibyte) ?? '', /uses 80\.0 MiB, 80% of the 100\.0 MiB .*\. At 100%/);
+  assert.match(warning(100 * mebibyte - 1) ?? '', / 99% .*\. At 100%/);
+  assert.match(warning(100 * mebibyte) ?? '', / 100% .*\. Writes that add data are rejected/);
 });
 
 test('only writes that need room are refused at the quota', () => {
@@ -86,7 +89,10 @@ test('only writes that need room are refused at the quota', () => {
 
 test('the leases of one user can take a quarter of the quota', () => {
   const leases = { bytesOf: (user: string) => (user === 'ada' ? 25 * mebibyte : 1) };
-  assert.match(quota.leaseRefusal(leases, 'ada') ?? '', /space exceeded; .* ada take 25\.0 MiB/);
+  assert.match(
+    quota.leaseRefusal(leases, 'ada') ?? '',
+    /space exceeded; .* ada has reached the per-user limit of 25\.0 MiB/,
+  );
   assert.equal(quota.leaseRefusal(leases, 'bob'), undefined);
   assert.equal(quota.leaseRefusal(leases, undefined), undefined, 'without authentication');
 });

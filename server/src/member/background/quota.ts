@@ -89,8 +89,9 @@ export class Quota {
       .filter((id) => this.isTooSmall(id, stateBytes))
       .map(
         (id) =>
-          `member ${nameOf(id)} stays a learner, because the state takes ${mebibytes(stateBytes)} MiB ` +
-          `and its quota is ${mebibytes(this.#reportedBy(id))} MiB: restart it with more memory or a higher quota`,
+          `member ${nameOf(id)} cannot be promoted from learner because the store ` +
+          `uses ${mebibytes(stateBytes)} MiB and the member's quota is ` +
+          `${mebibytes(this.#reportedBy(id))} MiB; restart it with more memory or a higher quota`,
       );
     if (stateBytes < warnedAt * this.bytes) return [...this.#ownProblems(stateBytes), ...learners];
     return [this.#warning(stateBytes, nameOf(this.memberId)), ...learners];
@@ -100,8 +101,9 @@ export class Quota {
     const { quotaBytes } = this.#host.options;
     if (stateBytes < quotaBytes) return [];
     return [
-      `the state takes ${mebibytes(stateBytes)} MiB, more than the quota of this member, ${mebibytes(quotaBytes)} MiB, ` +
-        'and the member stops when its memory runs out: give it the quota and the memory of the others',
+      `the store uses ${mebibytes(stateBytes)} MiB, which exceeds this member's ` +
+        `quota of ${mebibytes(quotaBytes)} MiB. The member will stop if it runs ` +
+        'out of memory, so give it the same quota and memory as the other members',
     ];
   }
 
@@ -111,17 +113,18 @@ export class Quota {
     if (quotaBytes >= this.bytes || stateBytes < Math.max(quotaBytes, stateBytesMax))
       return undefined;
     return (
-      `the state takes ${mebibytes(stateBytes)} MiB, and the memory of this member holds only ${mebibytes(stateBytesMax)} MiB. ` +
-      'No acknowledged write is lost: give the member as much memory as the others have, then start it again'
+      `the store uses ${mebibytes(stateBytes)} MiB, but this member only has ` +
+      `enough memory for ${mebibytes(stateBytesMax)} MiB. No acknowledged writes ` +
+      'were lost. Give it as much memory as the other members, then restart it'
     );
   }
 
   #warning(stateBytes: number, name: string): string {
     const percent = Math.floor((100 * stateBytes) / this.bytes);
-    const amount = `the state takes ${mebibytes(stateBytes)} MiB, ${percent} % of the quota of member ${name}, ${mebibytes(this.bytes)} MiB`;
+    const amount = `the store uses ${mebibytes(stateBytes)} MiB, ${percent}% of the ${mebibytes(this.bytes)} MiB quota on member ${name}`;
     return stateBytes >= this.bytes
-      ? `${amount}: writes that need room are refused until the quota is raised, or keys are deleted and history is compacted`
-      : `${amount}: at 100 % writes that need room are refused; delete keys, compact history or raise the quota`;
+      ? `${amount}. Writes that add data are rejected until you raise the quota, or delete keys and compact the history`
+      : `${amount}. At 100%, writes that add data will be rejected; delete keys, compact the history or raise the quota`;
   }
 
   /**
@@ -136,7 +139,7 @@ export class Quota {
   leaseRefusal(leases: Pick<LeaseTable, 'bytesOf'>, user = ''): string | undefined {
     const most = leasesOfUserMax * this.bytes;
     if (user === '' || leases.bytesOf(user) < most) return undefined;
-    return `${errorTable.no_space.text}; the leases of user ${user} take ${mebibytes(most)} MiB, the most for one user: revoke leases`;
+    return `${errorTable.no_space.text}; user ${user} has reached the per-user limit of ${mebibytes(most)} MiB for leases. Revoke some leases`;
   }
 }
 

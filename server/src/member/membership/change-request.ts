@@ -87,6 +87,6 @@ function recordOf(value: unknown): Record<string, unknown> {
 
 function noChange(): DecodeError {
   return new DecodeError(
-    'unknown membership request or outcome: it was sent by another version of Lockstep',
+    'unknown membership request or outcome, sent by a different version of Lockstep',
   );
 }

@@ -1,5 +1,5 @@
 export interface InitialMember {
-  /** Empty for members from DNS records, so that their ids depend only on the addresses in the records. */
+  /** Empty for members discovered through DNS, so that their IDs depend only on the addresses in the SRV records. */
   readonly name: string;
   /** host:port at which the other members reach this member. */
   readonly address: string;

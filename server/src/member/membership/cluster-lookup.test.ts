@@ -85,20 +85,20 @@ test('a process is refused if the member at its address was started before, or i
   const { problem } = lookUp([member('1'), member('2', { name: '' })]);
   assert.match(
     problem,
-    /no member was added with the address n:1; the members are 1 at 1:1, 2 at 2:1\. Run "lockstep/,
+    /no member has been added with the address n:1 \(current members: 1 at 1:1, 2 at 2:1\)\. Run "lockstep/,
   );
 });
 
 test('a name in use is refused unless the member with that name is being replaced', () => {
   const rival = member('1', { name: 'n' });
-  assert.match(lookUp([rival, member('2', free)]).problem, /already has a member n at 1:1/);
+  assert.match(lookUp([rival, member('2', free)]).problem, /already has a member named n at 1:1/);
   assert.equal(lookUp([rival, member('2', { ...free, replaces: '1' })]).place?.memberId, '2');
 });
 
 test('the timeout error lists the problem of each address', () => {
   assert.match(
     lookUp([]).problem,
-    /n cannot join the cluster: no member answered \(a:1: refused; b:1: refused\)/,
+    /n cannot join the cluster because no member responded \(a:1: refused; b:1: refused\)/,
   );
 });
 

@@ -83,7 +83,7 @@ export function lookUpCluster(
       finish(undefined, { clusterId, memberId: found.memberId, members: recordsOf(frame.members) });
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;
-      reasons.set(address, `invalid answer: ${error.message}`);
+      reasons.set(address, `invalid response: ${error.message}`);
       disconnect(address);
     }
   };
@@ -91,12 +91,12 @@ export function lookUpCluster(
   stop = clock.every(retryMs, () => {
     if (clock.monotonicMs() < untilMs) return dialMissing();
     const each = lookup.addresses
-      .map((at) => `${at}: ${reasons.get(at) ?? 'no answer'}`)
+      .map((at) => `${at}: ${reasons.get(at) ?? 'no response'}`)
       .join('; ');
     finish(
       new Error(
-        `${lookup.name} cannot join the cluster: no member answered (${each}). Give the peer addresses of ` +
-          'running members that have a quorum',
+        `${lookup.name} cannot join the cluster because no member responded ` +
+          `(${each}). Specify the peer addresses of running members that have a quorum`,
       ),
     );
   });
@@ -114,14 +114,14 @@ function ownRecordIn(members: readonly LookedUpMember[], lookup: Lookup): Looked
       .map((one) => `${one.name || one.memberId} at ${one.peerAddress}`)
       .join(', ');
     return (
-      `no member was added with the address ${peerAddress}; the members are ${known}. Run ` +
-      `"lockstep member add ${name} --peer-address ${peerAddress}" against the cluster first, or start with the ` +
-      'address that was added as --peer-advertise'
+      `no member has been added with the address ${peerAddress} (current members: ` +
+      `${known}). Run "lockstep member add ${name} --peer-address ${peerAddress}" ` +
+      'against the cluster first, or set --peer-advertise to the address that was added'
     );
   }
   const rival = members.find((one) => one.name === name && one.memberId !== own.memberId);
   if (rival !== undefined && rival.memberId !== own.replaces) {
-    return `the cluster already has a member ${name} at ${rival.peerAddress}: choose another --name`;
+    return `the cluster already has a member named ${name} at ${rival.peerAddress}; choose a different --name`;
   }
   return own;
 }

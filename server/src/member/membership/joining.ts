@@ -87,7 +87,7 @@ export class Joining {
 /** Returns the error of an empty member whose id the cluster no longer has. */
 export function unknownIdError(self: Presence): Error {
   return new ReplaceMemberError(
-    `member ${self.name} has no data, and its id was removed from the cluster. ${joinAdvice(self)}`,
+    `member ${self.name} has no data, and its ID was removed from the cluster. ${joinAdvice(self)}`,
   );
 }
 
@@ -99,12 +99,12 @@ export function refusedError(
 ): Error {
   if (self.stage === 'restored') {
     return new ReplaceMemberError(
-      `${titleOf(other)} still runs with data from before this restore: stop it, and restore it ` +
-        `too. Or keep its cluster. ${joinAdvice(self)}`,
+      `${titleOf(other)} is still running with data from before this restore. ` +
+        `Either stop it and restore it too, or keep its cluster. ${joinAdvice(self)}`,
     );
   }
   if (kind === 'wiped') return new ReplaceMemberError(sentence);
   return new ReplaceMemberError(
-    `the cluster of ${titleOf(other)} has already begun. ${joinAdvice(self)}. (${sentence})`,
+    `${titleOf(other)} belongs to a cluster that has already been bootstrapped. ${joinAdvice(self)}. (${sentence})`,
   );
 }

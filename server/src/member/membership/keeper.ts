@@ -144,8 +144,8 @@ class OwnRemoval {
     }
     this.#goneTicks = 0;
     if (this.#hasSuccessorHere) {
-      const sentence = `the cluster waits for a successor of ${options.name} at its address`;
-      return this.#host.fail(new ReplaceMemberError(`${sentence}: start this member again`));
+      const sentence = `the cluster is waiting for a replacement for ${options.name} at this address`;
+      return this.#host.fail(new ReplaceMemberError(`${sentence}; restart this member to join`));
     }
     const { leaderlessTicks } = leadership;
     if (leaderlessTicks < 3 * electionTicks || leaderlessTicks % inquiryPauseTicks !== 0) return;

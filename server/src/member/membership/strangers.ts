@@ -53,7 +53,7 @@ export class Strangers {
   #leaveIfAwaited(other: Presence): void {
     const self = this.#host.presence();
     if (self.stage !== 'empty' || !awaits(other, self.address)) return;
-    const sentence = `the cluster of ${titleOf(other)} waits for this member: start it again`;
+    const sentence = `${titleOf(other)} belongs to a cluster that is waiting for this member; restart this member to join it`;
     this.#host.fail(new ReplaceMemberError(sentence));
   }
 
@@ -71,7 +71,8 @@ export class Strangers {
 
   problems(): string[] {
     return this.ofOtherStores().map(
-      (other) => `${titleOf(other)} serves a second store: stop the members of the wrong store`,
+      (other) =>
+        `split brain: ${titleOf(other)} is serving a separate cluster; decide which cluster to keep and stop the members of the other`,
     );
   }
 

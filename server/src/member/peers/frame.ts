@@ -243,7 +243,7 @@ export function decodeFrame(bytes: Uint8Array): PeerFrame {
       };
     case tags.refusal: {
       const kind = refusalKinds[reader.u8()];
-      if (kind === undefined) throw new DecodeError('unknown kind of refusal');
+      if (kind === undefined) throw new DecodeError('unknown rejection type');
       return { type: 'refusal', kind, sentence: reader.text(), fresh: reader.flag() };
     }
     case tags.inquiry:
@@ -293,7 +293,7 @@ export function decodeFrame(bytes: Uint8Array): PeerFrame {
     case tags.snapshotReply:
       return { type: 'snapshotReply', ok: reader.flag() };
     default:
-      throw new DecodeError(`unknown type of peer frame: ${tag}`);
+      throw new DecodeError(`unknown peer frame type: ${tag}`);
   }
 }
 
@@ -351,7 +351,7 @@ function writePresence(writer: Writer, self: Presence): void {
 
 function readPresence(reader: Reader): Presence {
   const stage = stages[reader.u8()];
-  if (stage === undefined) throw new DecodeError('unknown stage of a member');
+  if (stage === undefined) throw new DecodeError('unknown member stage');
   const texts = (): string[] => Array.from({ length: listLength(reader) }, () => reader.text());
   return {
     stage,

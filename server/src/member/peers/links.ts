@@ -193,7 +193,7 @@ export class Links {
     if (to !== self.memberId) {
       return {
         kind: 'member',
-        sentence: `this is member ${self.name} (${self.memberId}), not ${to}: check the peer addresses of the members`,
+        sentence: `this is member ${self.name} (${self.memberId}), not ${to}; check the configured peer addresses`,
       };
     }
     // Each member dials only one link to this member: an older link is dead or unused.
@@ -215,7 +215,7 @@ export class Links {
     if (other.protocol !== peerProtocolVersion) {
       return {
         kind: 'protocol',
-        sentence: `${other.name} uses peer protocol ${other.protocol}, this build uses ${peerProtocolVersion}`,
+        sentence: `${other.name} uses peer protocol ${other.protocol}, but this build uses ${peerProtocolVersion}`,
       };
     }
     if (other.clusterId !== self.clusterId) {
@@ -224,7 +224,7 @@ export class Links {
     if (other.memberId === self.memberId) {
       return {
         kind: 'name',
-        sentence: `two processes run as member ${self.name}: stop one of them`,
+        sentence: `two processes are running as member ${self.name}; stop one of them`,
       };
     }
     // A member outside the table may be new: the table of this member may lag.
@@ -318,7 +318,7 @@ export class Links {
       // A member has no name until it has started.
       const name = this.#events.members().get(peer.id)?.name ?? peer.id;
       const place = name === '' ? peer.address : `${name} at ${peer.address}`;
-      problems.push(`no link to ${place}: ${peer.problem || 'still dialing'}`);
+      problems.push(`not connected to ${place}: ${peer.problem || 'still connecting'}`);
     }
     return problems;
   }
@@ -342,7 +342,7 @@ export class Links {
   }
 
   close(): void {
-    for (const peer of this.#peers.values()) peer.disconnect('this member stops');
+    for (const peer of this.#peers.values()) peer.disconnect('this member is shutting down');
     this.#peers.clear();
     for (const incoming of [...this.#incoming]) incoming.close();
   }
@@ -352,13 +352,14 @@ function differentClusters(other: Introduction, self: Introduction): string {
   const both = `${other.name} and ${self.name} belong to different clusters`;
   if (other.initialCluster === self.initialCluster) {
     return (
-      `${both}, although both have the members ${self.initialCluster}: all members need the same ` +
-      '--initial-cluster-token, and data directories of the same cluster'
+      `${both}, although both list the members ${self.initialCluster}. All members must use the ` +
+      'same --initial-cluster-token, and their data directories must come from the same cluster'
     );
   }
   return (
-    `${both}: one has the members ${other.initialCluster}, the other ${self.initialCluster}; ` +
-    'all members of a new cluster need the same --initial-cluster or DNS records, and the same token'
+    `${both}: one lists the members ${other.initialCluster}, and the other ` +
+    `lists ${self.initialCluster}. All members of a new cluster must use ` +
+    'the same --initial-cluster (or DNS records) and the same cluster token'
   );
 }
 
@@ -367,7 +368,7 @@ function unsupportedVersion(
   { name, versions }: Introduction,
   other: Introduction,
 ): string | undefined {
-  return unsupportedReason(versions, versionOf(other), `the build of ${name}`);
+  return unsupportedReason(versions, versionOf(other), `the build running on ${name}`);
 }
 
 /** True if a member without state would start at a higher cluster version than that of the other member. */
@@ -378,9 +379,9 @@ function isTooNew(one: Introduction, other: Introduction): boolean {
 function tooNew(one: Introduction, other: Introduction): string | undefined {
   if (other.clusterVersion > 0) return unsupportedVersion(one, other);
   return (
-    'a new cluster starts at the lowest cluster version of its builds, which is ' +
-    `${one.versions.lowest} for ${one.name} and ${other.versions.lowest} for ${other.name}: ` +
-    'start all members with the same build'
+    'a new cluster starts at the lowest cluster version that its builds ' +
+    `support, but that is ${one.versions.lowest} for ${one.name} and ` +
+    `${other.versions.lowest} for ${other.name}; start all members with the same build`
   );
 }
 
@@ -391,23 +392,23 @@ function versionOf({ clusterVersion, versions }: Introduction): number {
 
 export function joinAdvice({ name, address }: Pick<Presence, 'name' | 'address'>): string {
   return (
-    `To join that cluster, run "lockstep member replace ${name}" against it, or "lockstep member ` +
-    `add ${name} --peer-address ${address}" if it has no such member, and start this member again`
+    `To join that cluster, run "lockstep member replace ${name}" against it (or "lockstep member ` +
+    `add ${name} --peer-address ${address}" if it has no such member), then restart this member`
   );
 }
 
 export function wipedSentence(name: string): string {
   return (
-    `the id of member ${name} belongs to another data directory: a member that lost its disk must ` +
-    'not return with its old id, because its votes and acknowledged entries are lost. ' +
-    `Restore the old directory, or run "lockstep member replace ${name}" against the others and start this member again`
+    `the ID of member ${name} is bound to a different data directory. A member that lost its disk cannot ` +
+    'rejoin with its old ID, because its votes and acknowledged log entries are gone. Restore the old ' +
+    `directory, or run "lockstep member replace ${name}" against the other members and restart this one`
   );
 }
 
 export function removedSentence(name: string): string {
   return (
-    `member ${name} was removed from the cluster and stops; the id of a removed member ` +
-    `is never reused. To add this host again, run "lockstep member add ${name} --peer-address HOST:PORT" ` +
-    'against the others, then start it with an empty data directory and --initial-cluster-state existing'
+    `member ${name} was removed from the cluster and is shutting down. Member IDs are never reused, ` +
+    `so to add this host again, run "lockstep member add ${name} --peer-address HOST:PORT" against ` +
+    'the other members, then start it with an empty data directory and --initial-cluster-state existing'
   );
 }

@@ -83,7 +83,10 @@ describe('a message that no correct member sends is refused', () => {
 
   test('a second leader in the term of this one, or an invalid entry, from an unknown dialer', () => {
     const unknownDialer = { ...link, unknownDialer: true };
-    assert.throws(() => checkMessage(append(3, [3]), unknownDialer), /another leader in term 5/);
+    assert.throws(
+      () => checkMessage(append(3, [3]), unknownDialer),
+      /another member claims to be the leader for term 5/,
+    );
     checkMessage(append(3, [3]), { ...unknownDialer, leads: false });
     const junk = { ...entry(8, 4), payload: Uint8Array.of(99) };
     const message = { ...append(3, []), entries: [junk] } as Message;

@@ -32,16 +32,18 @@ export interface LinkState {
  */
 export function checkMessage(message: Message, link: LinkState): void {
   if (message.from !== link.from || message.to !== link.to) {
-    throw new DecodeError('the sender or receiver of a message does not match the link');
+    throw new DecodeError("the message's sender or recipient does not match the connection");
   }
   checkTerm(message.term, link.unknownDialer);
   const isLeaders = leadersTypes.includes(message.type);
   if (isLeaders && link.unknownDialer && link.leads && message.term === link.term) {
-    throw new DecodeError(`another leader in term ${message.term}, which this member leads`);
+    throw new DecodeError(
+      `another member claims to be the leader for term ${message.term}, but this member is`,
+    );
   }
   switch (message.type) {
     case 'installSnapshot':
-      throw new DecodeError('a snapshot without its chunks');
+      throw new DecodeError('a snapshot message has no chunks');
     case 'forwardedProposal':
       for (const payload of message.payloads) checkProposal(payload, link);
       return;
@@ -63,9 +65,9 @@ export function checkPosition(
 ): void {
   checkTerm(term, unknownDialer);
   if (meta.term > term)
-    throw new DecodeError('the term of a snapshot is later than that of its sender');
-  if (meta.index > farTerm) throw new DecodeError('the index of a snapshot is out of range');
-  if (meta.membership.voters.length === 0) throw new DecodeError('a snapshot without voters');
+    throw new DecodeError("the snapshot's term is later than the sender's term");
+  if (meta.index > farTerm) throw new DecodeError('the snapshot index is out of range');
+  if (meta.membership.voters.length === 0) throw new DecodeError('the snapshot has no voters');
 }
 
 function checkTerm(term: number, unknownDialer: boolean): void {
@@ -82,7 +84,7 @@ function checkProposal(payload: Uint8Array, link: LinkState): void {
   const limit = link.unknownDialer ? link.clusterVersion : link.highestVersion;
   const { command } = decodeCommand(payload, limit);
   if (link.unknownDialer && command.type === 'raiseClusterVersion') {
-    throw new DecodeError('a cluster version change from an unknown dialer');
+    throw new DecodeError('a cluster version change came from an unknown peer');
   }
 }
 
@@ -102,7 +104,7 @@ function checkChange(payload: Uint8Array): void {
     }
     if (context !== '') JSON.parse(context);
   } catch {
-    throw new DecodeError('an invalid membership entry');
+    throw new DecodeError('invalid membership entry');
   }
 }
 
@@ -114,7 +116,7 @@ function checkTerms(request: AppendRequest): void {
   let term = request.prevTerm;
   for (const entry of request.entries) {
     if (entry.term < term || entry.term > request.term) {
-      throw new DecodeError(`entry ${entry.index} has a term out of order`);
+      throw new DecodeError(`entry ${entry.index} has an out-of-order term`);
     }
     term = entry.term;
   }

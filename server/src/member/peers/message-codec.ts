@@ -158,7 +158,7 @@ export function readMessage(reader: Reader): Message {
     case messageTags.timeoutNow:
       return { type: 'timeoutNow', from, to, term };
     default:
-      throw new DecodeError(`unknown type of peer message: ${tag}`);
+      throw new DecodeError(`unknown peer message type: ${tag}`);
   }
 }
 
@@ -173,7 +173,7 @@ function readEntries(reader: Reader, firstIndex: number): Entry[] {
   for (let at = 0; at < count; at++) {
     const term = reader.number();
     const kind = entryKinds[reader.u8()];
-    if (kind === undefined) throw new DecodeError('unknown kind of entry');
+    if (kind === undefined) throw new DecodeError('unknown entry type');
     entries.push({ index: firstIndex + at, term, kind, payload: reader.bytes() });
   }
   return entries;
@@ -188,7 +188,7 @@ function readPayloads(reader: Reader): Uint8Array[] {
 export function listLength(reader: Reader): number {
   const length = reader.count();
   if (length > listMax)
-    throw new DecodeError(`a list has ${length} items, over the limit of ${listMax}`);
+    throw new DecodeError(`a list of ${length} items exceeds the limit of ${listMax}`);
   return length;
 }
 

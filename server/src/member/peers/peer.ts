@@ -98,7 +98,7 @@ export class Peer {
     if (queued < this.#lastQueued) this.#silentTicks = 0;
     this.#lastQueued = queued;
     this.#silentTicks++;
-    if (this.#silentTicks > silentTicksMax) this.disconnect('the peer does not answer');
+    if (this.#silentTicks > silentTicksMax) this.disconnect('the peer is not responding');
     else if (this.#silentTicks % pingTicks === 0) this.ping();
   }
 

@@ -20,7 +20,7 @@ export class Backups {
   /** Starts a backup of the current state. @throws TableError `too_many_requests` if too many backups are open. */
   begin(stamp: Stamp, format?: 'etcd'): SnapshotStream {
     if (this.#open.size >= openMax) {
-      const message = `${openMax} snapshots of this member are already being read: try again when one is complete`;
+      const message = `this member is already streaming ${openMax} snapshots; try again when one has finished`;
       throw new TableError('too_many_requests', message);
     }
     const backup = new Backup(this.#member, stamp, format, () => this.#open.delete(backup));

@@ -358,8 +358,8 @@ export class Snapshots {
 
   #failed(cause: Error): void {
     const sentence =
-      `writing a snapshot into the data directory failed (${cause.message}). No acknowledged write ` +
-      'is lost: free disk space or check the disk, then start the member again';
+      `failed to write a snapshot to the data directory (${cause.message}). No acknowledged ` +
+      'writes were lost. Free up disk space or check the disk, then restart the member';
     this.#events.failed(new Error(sentence, { cause }));
   }
 

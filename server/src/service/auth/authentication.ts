@@ -159,7 +159,7 @@ export class Authentication implements Authenticator, UserSecrets {
     if (token === undefined) {
       throw new TableError(
         'invalid_auth_management',
-        'etcdserver: invalid auth management; this member has no private key to sign tokens; set one with --auth-token ... priv-key=',
+        'etcdserver: invalid auth management; this member has no private key for signing tokens. Set one with --auth-token ... priv-key=',
       );
     }
     return { token, expiresInMs: tokens.ttlMs };
@@ -184,6 +184,6 @@ function ticketSecret({ secret }: AuthView, purpose: string): string {
 function withoutCredentials(): TableError {
   return new TableError(
     'invalid_auth_management',
-    'etcdserver: invalid auth management; this member was started without credentials to check passwords and tokens',
+    'etcdserver: invalid auth management; this member was started without the credentials needed to verify passwords and tokens',
   );
 }

@@ -131,7 +131,7 @@ class PasswordQueue {
     oldest?.reject(
       new TableError(
         'too_many_requests',
-        `etcdserver: too many requests; ${waitingMax} passwords are waiting to be checked; try again, or log in once and use the token`,
+        `etcdserver: too many requests; ${waitingMax} passwords are already waiting to be verified. Try again, or log in once and reuse the auth token`,
       ),
     );
   }

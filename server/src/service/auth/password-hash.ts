@@ -11,7 +11,7 @@ export function refuseLong(password: string): void {
   if (bytes <= limits.passwordBytesMax) return;
   throw new TableError(
     'invalid_params',
-    `the password has ${bytes} bytes; bcrypt uses only the first ${limits.passwordBytesMax}, so choose a shorter one`,
+    `the password is ${bytes} bytes long, but bcrypt uses only the first ${limits.passwordBytesMax}; choose a shorter one`,
   );
 }
 
@@ -21,14 +21,14 @@ export function checkedHash(hash: string): string {
   if (digits === undefined) {
     throw new TableError(
       'invalid_params',
-      'passwordHash is not a bcrypt hash; one begins with "$2b$10$" or similar and has 60 characters',
+      'passwordHash is not a bcrypt hash; expected 60 characters starting with "$2b$10$" or similar',
     );
   }
   const cost = Number(digits);
   if (cost < costMin || cost > costMax) {
     throw new TableError(
       'invalid_params',
-      `passwordHash has cost ${cost}; it must be from ${costMin} to ${costMax}: ${cost < costMin ? 'a lower one is too easy to guess' : 'a login would take too long'}`,
+      `passwordHash has a bcrypt cost of ${cost}, but the cost must be between ${costMin} and ${costMax} (${cost < costMin ? 'a lower cost is too easy to crack' : 'a higher cost makes logins too slow'})`,
     );
   }
   return hash;

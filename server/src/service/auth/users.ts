@@ -59,6 +59,6 @@ function checkName(name: string, empty: 'user_name_empty' | 'role_name_empty'): 
   if (name.length <= limits.authNameLengthMax) return;
   throw new TableError(
     'invalid_params',
-    `a name may have ${limits.authNameLengthMax} characters; got ${name.length}`,
+    `a name must be at most ${limits.authNameLengthMax} characters long; got ${name.length}`,
   );
 }

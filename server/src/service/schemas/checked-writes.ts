@@ -72,10 +72,7 @@ export class CheckedWrites {
     const sinceMs = this.#monotonicMs();
     const refuseAfter = (msMax: number): void => {
       if (this.#monotonicMs() - sinceMs <= msMax) return;
-      throw new TableError(
-        'too_many_requests',
-        'the checks of schemas take too long at the moment',
-      );
+      throw new TableError('too_many_requests', 'schema validation is currently taking too long');
     };
     const lookup = this.#lastLookup.then(() => outermostFolder(this.#store, write));
     this.#lastLookup = lookup.catch(() => {});

@@ -37,7 +37,10 @@ export async function readOutcome(store: Store, write: TxnOperation): Promise<Ou
     else schemas.set(key, value);
   }
   if (schemas.size > Math.max(kvs.length, limits.schemasMax)) {
-    throw new TableError('schema_violation', `a store can have ${limits.schemasMax} schemas`);
+    throw new TableError(
+      'schema_violation',
+      `the store is limited to ${limits.schemasMax} schemas`,
+    );
   }
   const texts = new Set(stored.values());
   async function* folders(): AsyncGenerator<SchemaJob> {
@@ -49,7 +52,7 @@ export async function readOutcome(store: Store, write: TxnOperation): Promise<Ou
       if (prefix === undefined || !takesSchema(start)) {
         throw new TableError(
           'schema_violation',
-          `the key of a schema is ${schemaKeyStart} and a prefix that ends with "/", of at most 1,024 bytes`,
+          `a schema key must be ${schemaKeyStart} followed by a prefix that ends with "/" and is at most 1,024 bytes long`,
         );
       }
       const ranges = checkedRanges(start);

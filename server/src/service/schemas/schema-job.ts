@@ -39,8 +39,8 @@ export function valuesAfter({ values, written }: SchemaJob): Map<ByteString, Byt
 export function tooLarge(prefix: string): TableError {
   return new TableError(
     'schema_violation',
-    `a prefix with a schema can have ${limits.schemaKeysMax} keys and ${limits.schemaKeysBytesMax} bytes, ` +
-      `and ${printableText(prefix)} would have more: set schemas for its folders instead`,
+    `a prefix with a schema is limited to ${limits.schemaKeysMax} keys and ${limits.schemaKeysBytesMax} ` +
+      `bytes, and ${printableText(prefix)} would exceed that; set schemas on its subfolders instead`,
   );
 }
 
@@ -62,10 +62,11 @@ export async function checkJob(
   if (problems.length === 0) return remarks;
   const known = problems.filter(({ subject }) => mayKnow(subject));
   const lines = known.map(({ sentence }) => sentence);
-  if (known.length === 0) lines.push('keys that this user may not read would not match it');
+  if (known.length === 0)
+    lines.push('the keys that would violate the schema are not readable by this user');
   throw new TableError(
     'schema_violation',
-    `the schema of ${printableText(job.prefix)} is violated: ${[listed(lines, '; '), ...(mayKnow(job.prefix) ? remarks : [])].join('; ')}`,
+    `schema validation failed for ${printableText(job.prefix)}: ${[listed(lines, '; '), ...(mayKnow(job.prefix) ? remarks : [])].join('; ')}`,
   );
 }
 

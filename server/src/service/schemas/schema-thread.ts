@@ -79,7 +79,7 @@ class ValidatorThread {
   }
 
   async run(job: SchemaJob): Promise<Verdict> {
-    const stopping = { busy: 'the member is stopping' };
+    const stopping = { busy: 'the member is shutting down' };
     if (this.#isClosed) return stopping;
     const isUsed = this.#worker !== undefined;
     this.#worker ??= startWorker();
@@ -98,7 +98,7 @@ class ValidatorThread {
       // Earlier checks may have left the memory full.
       if (isUsed) return await this.run(job);
       return {
-        refusal: `the check of ${printableText(job.prefix)} needs more than ${limits.schemaHeapMiBMax} MiB of memory: simplify the schema`,
+        refusal: `validating ${printableText(job.prefix)} requires more than ${limits.schemaHeapMiBMax} MiB of memory; simplify the schema`,
       };
     } finally {
       over.abort();

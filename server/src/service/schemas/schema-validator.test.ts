@@ -16,7 +16,7 @@ test('a folder whose stored schema describes divided names stays writable and ch
       ]),
       written: new Map([['a/db/port', port]]),
     });
-  assert.match((await write('2', false)).join(), /only if names with "\/" are divided/);
+  assert.match((await write('2', false)).join(), /only if names containing "\/" are split/);
   await assert.rejects(write('many', false), /port must be integer/);
-  await assert.rejects(write('2', true), /is not allowed.*are divided/);
+  await assert.rejects(write('2', true), /is not allowed.*are split/);
 });

@@ -33,7 +33,7 @@ export class SchemaValidator {
         resultOf(
           budget.run(() => schema.problems(job.prefix, values, reading), firstCheckMs),
           limits.schemaCheckMsMax,
-          `the check of ${name}`,
+          `validating ${name}`,
         );
       const { problems, remarks } = judged(job, check);
       const distinct = new Map(problems.map((one) => [one.sentence, one.subject]));
@@ -57,7 +57,7 @@ export class SchemaValidator {
     const schema = resultOf(
       budget.run(() => new Schema(arrayFromBytes(text), prefix), 1.25 * limits.schemaCompileMsMax),
       limits.schemaCompileMsMax,
-      `compiling the schema of ${name}`,
+      `compiling the schema for ${name}`,
     );
     if (this.#compiledBytes > compiledBytesMax) {
       this.#compiled.clear();
@@ -72,10 +72,9 @@ export class SchemaValidator {
 /** @throws SchemaError if the CPU time is used up; BusyError. */
 function resultOf<Result>(outcome: Outcome<Result>, cpuMsMax: number, what: string): Result {
   if (outcome.kind === 'done') return outcome.result;
-  if (outcome.kind === 'busy')
-    throw new BusyError(`${what} did not end in time, because the machine is busy`);
+  if (outcome.kind === 'busy') throw new BusyError(`${what} timed out because the machine is busy`);
   throw new SchemaError(
-    `${what} took more than ${cpuMsMax} ms of CPU time: simplify the schema, above all patterns with nested repeats, such as (a+)+`,
+    `${what} took more than ${cpuMsMax} ms of CPU time; simplify the schema, especially patterns with nested quantifiers such as (a+)+`,
   );
 }
 
@@ -88,7 +87,7 @@ function judged(job: SchemaJob, check: Check): { problems: Problem[]; remarks: s
   if (problems.length === 0) return { problems, remarks: [] };
   const matchesDivided = (values: SchemaJob['values']): boolean =>
     mayHaveSlashNames(values) && check(values, 'byKeys').length === 0;
-  const remark = `${printableText(job.prefix)} matches its schema only if names with "/" are divided, but programs get them whole: correct the schema or the values`;
+  const remark = `${printableText(job.prefix)} matches its schema only if names containing "/" are split into nested names, but applications receive them unsplit; fix the schema or the values`;
   if (!job.isNewSchema && matchesDivided(job.values) && check(job.values).length > 0)
     return { problems: check(after, 'byKeys'), remarks: [remark] };
   // An incomplete list cannot show that the write adds no problem.

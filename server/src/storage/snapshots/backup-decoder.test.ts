@@ -37,7 +37,7 @@ function faultOf(bytes: Uint8Array): BackupError {
     assert.ok(error instanceof BackupError, String(error));
     assert.match(
       error.message,
-      new RegExp(`^b\\.snap is not a complete snapshot: at offset ${error.offset}, `),
+      new RegExp(`^b\\.snap is not a valid snapshot: at offset ${error.offset}, `),
     );
     return error;
   }
@@ -74,8 +74,8 @@ test('a backup may end with a complete SHA-256, but nothing else', () => {
   const followedBy = (bytes: number) =>
     new Uint8Array(Buffer.concat([whole, Buffer.alloc(bytes, 7)]));
   decode(followedBy(32), 5);
-  assert.match(faultOf(followedBy(31)).message, /it is truncated/);
-  assert.match(faultOf(followedBy(33)).message, /there is data after the end/);
+  assert.match(faultOf(followedBy(31)).message, /is truncated/);
+  assert.match(faultOf(followedBy(33)).message, /unexpected data after the last record/);
 });
 
 test('a backup with any flipped bit is refused', () => {

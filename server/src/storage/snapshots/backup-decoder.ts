@@ -74,18 +74,18 @@ export class BackupDecoder {
   finish(): BackupHeader {
     const end = this.#offset + this.#heldBytes;
     if (this.#header === undefined) {
-      throw this.#fault(0, this.#withFormatHint(`it is truncated after ${end} bytes`));
+      throw this.#fault(0, this.#withFormatHint(`the file is truncated after ${end} bytes`));
     }
     if (this.#heldBytes > 0) {
-      const what = `the file ends ${this.#heldBytes} bytes after the start of this record`;
-      throw this.#fault(this.#offset, `${what}: it is truncated or damaged`);
+      const what = `the file ends ${this.#heldBytes} bytes into this record`;
+      throw this.#fault(this.#offset, `${what}, so it is truncated or corrupt`);
     }
     if (this.#state === 'frames') {
-      throw this.#fault(end, 'it is truncated');
+      throw this.#fault(end, 'the file is truncated');
     }
     const digestIsCut = this.#state === 'digest' && this.#leftBytes % backupDigestBytes !== 0;
     if (this.#state === 'zeros' || digestIsCut) {
-      throw this.#fault(end, 'it is truncated');
+      throw this.#fault(end, 'the file is truncated');
     }
     return this.#header;
   }
@@ -153,7 +153,7 @@ export class BackupDecoder {
     if (header.format > storageFormat) {
       throw this.#fault(
         this.#offset,
-        `it has format ${header.format} of a newer Lockstep, but this build reads only up to ${storageFormat}`,
+        `the file uses format ${header.format} from a newer version of Lockstep, but this build supports only up to ${storageFormat}`,
       );
     }
     this.#header = header;
@@ -182,7 +182,8 @@ export class BackupDecoder {
   }
 
   #takeEnd(bytes: Uint8Array, at: number): number {
-    if (this.#leftBytes === 0) throw this.#fault(this.#offset, 'there is data after the end');
+    if (this.#leftBytes === 0)
+      throw this.#fault(this.#offset, 'there is unexpected data after the last record');
     const end = Math.min(bytes.length, at + this.#leftBytes);
     for (let each = at; this.#state === 'zeros' && each < end; each++) {
       if (bytes[each] === 0) continue;

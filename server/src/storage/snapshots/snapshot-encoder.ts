@@ -38,7 +38,7 @@ export class SnapshotEncoder {
   chunk(chunk: Uint8Array): Uint8Array {
     assert(
       chunk.length > 0 && chunk.length <= chunkBytesMax,
-      `a snapshot chunk must have 1 to ${chunkBytesMax} bytes, not ${chunk.length}`,
+      `a snapshot chunk must be 1 to ${chunkBytesMax} bytes long, not ${chunk.length}`,
     );
     const frame = this.#encode(snapshotKind.chunk, this.#count, chunk);
     this.#count++;

@@ -65,14 +65,14 @@ function metaOf(
   const place = `${disk.location}/${name}`;
   if (header.format > storageFormat) {
     throw new DataDirectoryError(
-      `${place} was written by a newer lockstep (format ${header.format}; this build reads up to ` +
-        `${storageFormat}): start the member with that build or a newer one.`,
+      `${place} was written by a newer version of Lockstep (format ${header.format}; this ` +
+        `build supports up to ${storageFormat}). Start the member with that version or later.`,
     );
   }
   const difference = differenceOf(header, identity);
   if (difference !== undefined) {
     throw new DataDirectoryError(
-      `${place} does not match this data directory: ${difference}. Restore the files of this member, or ` +
+      `${place} does not match this data directory: ${difference}. Restore the files that belong to this member, or ` +
         'start with an empty directory.',
     );
   }
@@ -80,7 +80,7 @@ function metaOf(
   if (named?.index !== header.meta.index || named.term !== header.meta.term) {
     throw frames.damage(
       0,
-      `it contains the snapshot at index ${header.meta.index}, but its name has another index`,
+      `it contains the snapshot at index ${header.meta.index}, which does not match its file name`,
     );
   }
   return header.meta;
@@ -119,7 +119,8 @@ function checkTotals(
     Number(view.getBigUint64(8, true)) === read.bytes &&
     view.getUint32(16, true) === read.chain;
   if (!same) throw frames.damage(frames.start, 'the chunks do not match the trailer');
-  if (!frames.atEnd) throw frames.damage(frames.offset, 'there is data after the end');
+  if (!frames.atEnd)
+    throw frames.damage(frames.offset, 'there is unexpected data after the last record');
 }
 
 class FrameReader {

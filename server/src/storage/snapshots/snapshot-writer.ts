@@ -103,7 +103,7 @@ export class SnapshotWriter {
   }
 
   #settle(error: Error | undefined, done: Done): void {
-    const failure = this.#state === 'aborting' ? new Error('the snapshot was cancelled') : error;
+    const failure = this.#state === 'aborting' ? new Error('the snapshot was canceled') : error;
     this.#state = 'open';
     this.#buffered = 0;
     if (failure === undefined) return done();

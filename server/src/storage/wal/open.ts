@@ -40,7 +40,7 @@ export function createWal(
   const filler = new SegmentFiller(disk, options.segmentBytes ?? segmentBytesDefault, () => {
     const first = filler.take();
     if (first === undefined) {
-      ready(filler.failure ?? new Error('the creation of the log was interrupted'));
+      ready(filler.failure ?? new Error('log creation was interrupted'));
       return;
     }
     const { file, sequence } = first;
@@ -130,7 +130,7 @@ function entriesAfter(disk: Disk, recovery: Recovery, snapshot: LogPoint): Entry
       offset: 0,
       what:
         `the log starts after entry ${base.index}, but the newest valid snapshot ends at entry ` +
-        `${snapshot.index}: the entries in between are missing`,
+        `${snapshot.index}, so the entries in between are missing`,
     });
   }
   const covered = snapshot.index - base.index;

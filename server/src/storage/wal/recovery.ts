@@ -66,7 +66,7 @@ export function recoverLog(
   }
   if (run.length === 0) {
     throw new IncompleteDataError(
-      `${disk.location} contains no log (wal-*.log), although a member was created in it.`,
+      `${disk.location} was initialized for a member, but its log files (wal-*.log) are missing.`,
     );
   }
   return new LogReader(disk, identity, keepPayloadsAfter).read(run, leftovers);
@@ -169,7 +169,7 @@ class LogReader {
     if (difference !== undefined) {
       throw new DataDirectoryError(
         `${this.#disk.location}/${segmentName(sequence)} does not match this data directory: ${difference}. ` +
-          'Restore the files of this member, or start with an empty directory.',
+          'Restore the files that belong to this member, or start with an empty directory.',
       );
     }
     if (header.sequence !== sequence) {
@@ -205,9 +205,9 @@ class LogReader {
         return;
       default:
         throw new DataDirectoryError(
-          `${this.#disk.location}/${segmentName(position.sequence)} contains a record of ` +
-            `unknown kind ${frame.kind} at offset ${position.offset}: it was written by a newer lockstep. ` +
-            'Start the member with that build or a newer one.',
+          `${this.#disk.location}/${segmentName(position.sequence)} contains a record ` +
+            `of unknown kind ${frame.kind} at offset ${position.offset}, so it was written ` +
+            'by a newer version of Lockstep. Start the member with that version or later.',
         );
     }
   }
@@ -281,7 +281,10 @@ class LogReader {
       durable.sequence === at.sequence
         ? `offset ${durable.offset}`
         : `offset ${durable.offset} of ${segmentName(durable.sequence)}`;
-    return this.#damage(at, `there is no valid record, but the log was durable up to ${place}`);
+    return this.#damage(
+      at,
+      `no valid record was found, although the log had been synced up to ${place}`,
+    );
   }
 
   #damage(position: Position, what: string): CorruptionError {

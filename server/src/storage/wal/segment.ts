@@ -80,8 +80,8 @@ export function readSegmentHeader(bytes: Uint8Array): SegmentHeader | 'end' | 'd
   if (header.magic !== magic) return 'damaged';
   if (header.format > storageFormat) {
     throw new DataDirectoryError(
-      `the log was written by a newer lockstep (format ${header.format}; this build reads up to ` +
-        `${storageFormat}): start the member with that build or a newer one`,
+      `the log was written by a newer version of Lockstep (format ${header.format}; this ` +
+        `build supports up to ${storageFormat}). Start the member with that version or later`,
     );
   }
   return header;

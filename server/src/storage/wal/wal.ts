@@ -400,8 +400,8 @@ export class Wal {
   #fullError(): Error {
     const cause = this.#filler.failure;
     return new Error(
-      `the next log segment in ${this.#disk.location} cannot be prepared (${cause?.message}). ` +
-        'No acknowledged write is lost: free disk space, then start the member again',
+      `cannot allocate the next log segment in ${this.#disk.location} (${cause?.message}). ` +
+        'No acknowledged writes were lost. Free up disk space, then restart the member',
       { cause },
     );
   }
@@ -411,8 +411,8 @@ export class Wal {
     const file = `${this.#disk.location}/${segmentName(this.#active.sequence)}`;
     this.#fail(
       new Error(
-        `${doing} the log failed (${file}: ${cause.message}). It is unknown which writes are durable, so ` +
-          'this member stops; check the disk, then start the member again',
+        `${doing} the log failed (${file}: ${cause.message}). This member is stopping because ` +
+          'it cannot tell which writes reached the disk. Check the disk, then restart the member',
         { cause },
       ),
     );

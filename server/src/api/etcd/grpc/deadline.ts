@@ -14,7 +14,7 @@ export function timeoutMsOf(header: string | undefined): number | undefined {
   if (match === null) {
     throw new GrpcError(
       grpcCodes.internal,
-      `malformed grpc-timeout ${JSON.stringify(header.slice(0, 20))}: use up to eight digits and a unit, one of H M S m u n`,
+      `malformed grpc-timeout ${JSON.stringify(header.slice(0, 20))}: expected up to eight digits followed by a unit (H, M, S, m, u or n)`,
     );
   }
   const unit = match[2] as keyof typeof unitsMs;

@@ -106,7 +106,7 @@ export abstract class GrpcCall implements Call, Indexed, StreamReader {
     this.#awaitedSince ??= now;
     if (now - this.#awaitedSince < requestMs) return;
     this.fail(
-      new GrpcError(grpcCodes.deadlineExceeded, 'the request timed out before it was complete'),
+      new GrpcError(grpcCodes.deadlineExceeded, 'timed out waiting for the rest of the request'),
     );
   }
 

@@ -87,7 +87,7 @@ export class SocketCall implements CallOutlet {
 
   stop(error: GrpcError): void {
     this.#call.fail(error);
-    this.#webSocket.close(closeCodes.goingAway, 'the member is stopping');
+    this.#webSocket.close(closeCodes.goingAway, 'the member is shutting down');
   }
 
   terminate(): void {

@@ -159,7 +159,7 @@ export class EtcdGateway {
     if (found === undefined) {
       throw new GrpcError(
         grpcCodes.notFound,
-        `Not Found: valid paths below /v3/ are ${[...gatewayPaths.keys()].join(', ')}`,
+        `Not Found: valid paths under /v3/ are ${[...gatewayPaths.keys()].join(', ')}`,
       );
     }
     const method = this.#methods.get(`${found.service}/${found.name}`);

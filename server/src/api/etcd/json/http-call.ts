@@ -205,5 +205,8 @@ export class HttpCall implements CallOutlet {
 }
 
 function cutShort(): GrpcError {
-  return new GrpcError(grpcCodes.invalidArgument, 'the body is not JSON: unexpected EOF');
+  return new GrpcError(
+    grpcCodes.invalidArgument,
+    'the request body is not valid JSON: unexpected EOF',
+  );
 }

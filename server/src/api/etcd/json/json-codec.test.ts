@@ -92,8 +92,8 @@ test('an enum value is accepted as a name or a number, and an unknown name is re
 });
 
 test('a request is refused with a reason when it is not an object or sets two fields of a union', () => {
-  assert.match(refusal(RangeRequestSchema, '[]'), /must be a JSON object, a .*RangeRequest/);
-  assert.match(refusal(RangeRequestSchema, '{"key":}'), /^the body is not JSON: /);
+  assert.match(refusal(RangeRequestSchema, '[]'), /must be a JSON object of type .*RangeRequest/);
+  assert.match(refusal(RangeRequestSchema, '{"key":}'), /^the request body is not valid JSON: /);
   assert.match(refusal(TxnRequestSchema, { compare: {} }), /TxnRequest\.compare/);
   const both = { compare: [{ version: 1, create_revision: 1 }] };
   assert.match(refusal(TxnRequestSchema, both), /target_union/);

@@ -31,16 +31,16 @@ import { Encoded } from '../grpc/encoded.ts';
  */
 export function decodeJson(input: DescMessage, text: string): never {
   const refusal = jsonRefusal(text);
-  if (refusal !== undefined) throw invalid(`the body is refused: ${refusal}`);
+  if (refusal !== undefined) throw invalid(`the request body was rejected: ${refusal}`);
   let json: JsonValue;
   try {
     json = JSON.parse(exactNumbers(text)) as JsonValue;
   } catch (error) {
-    throw invalid(`the body is not JSON: ${messageOf(error)}`);
+    throw invalid(`the request body is not valid JSON: ${messageOf(error)}`);
   }
   if (!isObject(json)) {
     throw invalid(
-      `the body must be a JSON object, a ${input.typeName}, for example {"key":"aGk="}`,
+      `the request body must be a JSON object of type ${input.typeName}, for example {"key":"aGk="}`,
     );
   }
   try {

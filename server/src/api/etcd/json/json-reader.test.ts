@@ -54,7 +54,10 @@ test('a value that is neither object nor array is refused after the preceding va
 test('a value that is too large is refused before it is complete', () => {
   const reader = readerOf(10);
   assert.deepEqual([...reader.push(Buffer.from('{"a":1234'))], []);
-  assert.throws(() => [...reader.push(Buffer.from('567'))], /may have at most 10 bytes of JSON/);
+  assert.throws(
+    () => [...reader.push(Buffer.from('567'))],
+    /JSON request exceeds the limit of 10 bytes/,
+  );
 });
 
 test('isInside is true while a value is incomplete', () => {

@@ -86,7 +86,10 @@ export class JsonReader {
     try {
       return decoder.decode(bytes);
     } catch {
-      throw new GrpcError(grpcCodes.invalidArgument, 'the body is not JSON: it is not UTF-8');
+      throw new GrpcError(
+        grpcCodes.invalidArgument,
+        'the request body is not valid JSON: invalid UTF-8',
+      );
     }
   }
 
@@ -94,7 +97,7 @@ export class JsonReader {
     if (this.#begun.length + part.length > this.#bytesMax) {
       throw new GrpcError(
         grpcCodes.resourceExhausted,
-        `a request may have at most ${this.#bytesMax} bytes of JSON`,
+        `the JSON request exceeds the limit of ${this.#bytesMax} bytes`,
       );
     }
     if (!this.#unfinished.hold(part.length)) {

@@ -64,7 +64,7 @@ function passwordOf(password: string, hashedPassword: string): NewPassword {
   if (!hash.startsWith('$2')) {
     throw new GrpcError(
       grpcCodes.invalidArgument,
-      'hashedPassword must be a bcrypt hash in base64',
+      'hashedPassword must be a base64-encoded bcrypt hash',
     );
   }
   return { passwordHash: hash };

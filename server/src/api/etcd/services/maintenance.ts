@@ -27,7 +27,7 @@ export function maintenanceHandlers(
     const sentence =
       gateway === undefined
         ? 'Lockstep does not support downgrades'
-        : 'a gateway does not forward downgrades: send the request to a member of the etcd cluster';
+        : 'a gateway does not forward downgrade requests; send the request directly to an etcd member';
     throw new GrpcError(grpcCodes.unimplemented, sentence);
   };
   return {

@@ -47,4 +47,4 @@ export function sendFixed(response: ServerResponse, { status, headers, body }: F
   response.end(body);
 }
 
-export const pathsHint = `use / (the console page), /v1/kv/<key>, /v1/election/<name>, /v1/watch, /v1/snapshot, /v1/ws, /health, /livez, /readyz, /metrics, /version, /v3/<etcd's gateway>, and POST /v1/<method> for ${methodNames.join(', ')}`;
+export const pathsHint = `use / (the console), /v1/kv/<key>, /v1/election/<name>, /v1/watch, /v1/snapshot, /v1/ws, /health, /livez, /readyz, /metrics, /version, /v3/<etcd gateway path>, or POST /v1/<method> for ${methodNames.join(', ')}`;

@@ -34,7 +34,10 @@ export function readBody(
       unfinished.pace(request, chunk.length);
       if (bytes > bytesMax) refusal ??= tooLarge(bytesMax);
       else if (refusal === undefined && !unfinished.hold(chunk.length)) {
-        refusal = new TableError('too_many_requests', 'other bodies are incomplete; try again');
+        refusal = new TableError(
+          'too_many_requests',
+          'too many partially received request bodies are being buffered; try again',
+        );
       }
       if (refusal === undefined) body.add(chunk);
       else take();
@@ -47,7 +50,7 @@ export function readBody(
     request.on('close', () => {
       take();
       // Without effect after the end of the body.
-      reject(new TableError('invalid_request', 'the body is incomplete'));
+      reject(new TableError('invalid_request', 'the request body is incomplete'));
     });
   });
 }
@@ -55,16 +58,17 @@ export function readBody(
 /** Returns an error for a compressed, multipart or partial body, which would be stored instead of the value. */
 function unsupportedFormat({ headers }: IncomingMessage): TableError | undefined {
   if (headers['content-range'] !== undefined) {
-    const sentence = 'Content-Range is not supported: send the whole value';
+    const sentence = 'Content-Range is not supported; send the whole value';
     return new TableError('invalid_request', sentence);
   }
   const encoding = headers['content-encoding'] ?? 'identity';
   if (encoding.trim().toLowerCase() !== 'identity') {
-    const sentence = `the Content-Encoding ${JSON.stringify(encoding)} is not supported; send the body without it`;
+    const sentence = `Content-Encoding ${JSON.stringify(encoding)} is not supported; send the body unencoded`;
     return new TableError('unsupported_media_type', sentence);
   }
   if (!/^\s*multipart\/form-data/i.test(headers['content-type'] ?? '')) return undefined;
-  const sentence = 'a form is not supported; send only the content, for example with curl -T FILE';
+  const sentence =
+    'form uploads are not supported; send the raw content, for example with curl -T FILE';
   return new TableError('unsupported_media_type', sentence);
 }
 
@@ -76,11 +80,14 @@ export function jsonText(body: Buffer): string {
   try {
     return decoder.decode(body);
   } catch {
-    const sentence = 'the body is not UTF-8; write other bytes as {"base64":"..."}';
+    const sentence = 'the request body is not valid UTF-8; send binary data as {"base64":"..."}';
     throw new TableError('parse_error', sentence);
   }
 }
 
 export function tooLarge(bytesMax: number): TableError {
-  return new TableError('request_too_large', `the body may have at most ${bytesMax} bytes`);
+  return new TableError(
+    'request_too_large',
+    `the request body exceeds the limit of ${bytesMax} bytes`,
+  );
 }

@@ -63,7 +63,7 @@ export class ChangeWaits {
   #takePlace(watches: ConnectionWatches): void {
     if (this.#isStopped) throw new TableError('server_stopped');
     if (this.#open.size >= waitsMax) {
-      const sentence = `${waitsMax} requests already wait for changes on this member`;
+      const sentence = `${waitsMax} requests are already waiting for changes on this member`;
       throw new TableError('too_many_requests', sentence);
     }
     this.#open.add(watches);
@@ -112,10 +112,10 @@ export function takeWait(query: Record<string, unknown>): {
   const { changedSince, waitSeconds, ...others } = query;
   if (changedSince === undefined) {
     if (waitSeconds === undefined) return { others, wait: undefined };
-    throw new TableError('invalid_params', 'waitSeconds needs changedSince=REVISION');
+    throw new TableError('invalid_params', 'waitSeconds requires changedSince=REVISION');
   }
   if (others.revision !== undefined) {
-    throw new TableError('invalid_params', 'changedSince and revision exclude each other');
+    throw new TableError('invalid_params', 'changedSince and revision are mutually exclusive');
   }
   const wait = {
     changedSince: wholeNumber('changedSince', changedSince, 0, Number.MAX_SAFE_INTEGER),

@@ -33,7 +33,8 @@ export async function readLeader(
   context: CallContext,
 ): Promise<ElectionLeader> {
   const name = nameIn(path);
-  if (query !== '') throw new TableError('invalid_params', `${electionPath}NAME has no options`);
+  if (query !== '')
+    throw new TableError('invalid_params', `${electionPath}NAME does not accept query parameters`);
   const { first, record } = await readFirst(api, name, context);
   const { identity, since, inOffice } = record === undefined ? foreign : fieldsOf(record);
   if (first === undefined || inOffice !== true) {
@@ -97,7 +98,7 @@ function nameIn(path: string): string {
   if (typeof name === 'string' && name !== '') return name;
   throw new TableError(
     'invalid_params',
-    `the path needs the name of an election in UTF-8: ${electionPath}NAME`,
+    `the path must include a UTF-8 election name: ${electionPath}NAME`,
   );
 }
 

@@ -142,7 +142,7 @@ function optionsOf(
       const given = JSON.stringify(name);
       throw new TableError(
         'invalid_params',
-        `${path} accepts ${known.join(' and ')}; got ${given}`,
+        `the valid query parameters for ${path} are ${known.join(' and ')}; got ${given}`,
       );
     }
     options.set(name, [...(options.get(name) ?? []), value]);

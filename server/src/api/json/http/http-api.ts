@@ -134,7 +134,7 @@ export class HttpApi {
     if (path === '/v1/ws') {
       throw new TableError(
         'invalid_request',
-        `this path requires WebSocket; connect with ws:// and the subprotocol ${subprotocol}, and let proxies forward the Upgrade header`,
+        `this path requires a WebSocket connection; connect with ws:// and the subprotocol ${subprotocol}, and make sure any proxy forwards the Upgrade header`,
       );
     }
     if (path.startsWith('/v1/')) return this.#call(request, response, target);
@@ -150,7 +150,11 @@ export class HttpApi {
         `${method} requires a WebSocket connection; over HTTP, use GET /v1/watch?prefix=...`,
       );
     }
-    requirePost(request, response, `${method} requires POST with the params as JSON`);
+    requirePost(
+      request,
+      response,
+      `${method} requires a POST request with the params as a JSON body`,
+    );
     const body = await readBody(request, this.#api.service.frameBytesMax, this.#unfinished);
     const params = parseParams(method, body.length === 0 ? {} : parseJson(jsonText(body)));
     const call = await this.#callOf(request, response);
@@ -257,7 +261,7 @@ function snapshotQuery(query: string): SnapshotQuery {
     if (name !== 'serializable' && name !== 'confirms') {
       throw new TableError(
         'invalid_params',
-        '/v1/snapshot accepts serializable=true and confirms=true',
+        '/v1/snapshot accepts only serializable=true and confirms=true',
       );
     }
     options[name] = !pair.endsWith('=false');

@@ -22,7 +22,7 @@ export class HttpCall implements CallContext {
     if (this.#unread.isUsedUp && !isWrite && bytes >= largeBytes) {
       throw new TableError(
         'too_many_requests',
-        'other clients have not read their responses yet; try again',
+        'too many responses are waiting to be read by other clients; try again',
       );
     }
     const room = this.#unread.room(bytes, () => this.#response.destroyed);

@@ -74,7 +74,10 @@ export class KeyRoutes {
         return this.#delete(call);
       default:
         response.setHeader('allow', 'GET, HEAD, PUT, DELETE');
-        throw new TableError('method_not_allowed', 'a key accepts GET, HEAD, PUT and DELETE');
+        throw new TableError(
+          'method_not_allowed',
+          'key paths accept only GET, HEAD, PUT and DELETE',
+        );
     }
   }
 
@@ -100,7 +103,7 @@ export class KeyRoutes {
       return;
     }
     if (deleteRange.key === undefined || deleteRange.rangeEnd !== undefined) {
-      throw new TableError('invalid_params', 'If-Match needs a single key');
+      throw new TableError('invalid_params', 'If-Match can only be used with a single key');
     }
     const write = { key, operation: { deleteRange } };
     sendJson(response, 200, await writeIf(this.#api, request.headers, write, context));
@@ -131,7 +134,7 @@ function withSelector(query: Record<string, unknown>, key: unknown): Record<stri
   if (prefix === true || prefix === 'true' || prefix === '') return { ...others, prefix: key };
   throw new TableError(
     'invalid_params',
-    'prefix takes no value here; put the prefix into the path, for example /v1/kv/config/?prefix',
+    'the prefix parameter does not take a value here; put the prefix in the path, for example /v1/kv/config/?prefix',
   );
 }
 
@@ -226,7 +229,7 @@ async function conditions(
     if (ifNoneMatch.trim() === '*' && ifMatch === undefined) return [versionIs('=', key)];
     throw new TableError(
       'invalid_params',
-      'a write takes If-Match with the ETag of the key, or If-None-Match: * for a new key',
+      "a conditional write requires If-Match with the key's ETag, or If-None-Match: * to create a new key",
     );
   }
   if (ifMatch?.trim() === '*') return [versionIs('>', key)];

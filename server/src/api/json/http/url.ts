@@ -28,7 +28,10 @@ export function splitTarget(url: string): Target {
 export function decodePercent(text: string): ByteString {
   const bytes = text.replace(/%([0-9a-fA-F]{2})?/g, (_, digits: string | undefined) => {
     if (digits !== undefined) return String.fromCharCode(Number.parseInt(digits, 16));
-    throw new TableError('invalid_params', 'invalid % escape in the URL; write a literal % as %25');
+    throw new TableError(
+      'invalid_params',
+      'invalid percent-encoding in the URL; encode a literal % as %25',
+    );
   });
   // Each character of the target and each decoded escape is one byte.
   return bytes as ByteString;
@@ -62,7 +65,10 @@ export function queryParams(
     const text = equals < 0 ? undefined : decodeQuery(pair.slice(equals + 1));
     if (!allowed.includes(name)) throw unknownParam(method, name, allowed);
     if (Object.hasOwn(params, name)) {
-      throw new TableError('invalid_params', `${name} is repeated; use ${name} only once`);
+      throw new TableError(
+        'invalid_params',
+        `the query parameter ${name} may be specified only once`,
+      );
     }
     params[name] = fromText(text, paramKind(method, name));
   }

@@ -33,7 +33,7 @@ export function parseWatchQuery(query: string): WatchQuery {
   }
   const params = watchParams(others);
   if (!initial || params.startRevision === undefined) return { params, initial, ticket };
-  throw new TableError('invalid_params', 'initial and startRevision exclude each other');
+  throw new TableError('invalid_params', 'initial and startRevision are mutually exclusive');
 }
 
 function isSet(flag = 'true'): boolean {
@@ -56,7 +56,7 @@ function watchParams(pairs: readonly string[]): WatchCreateParams {
   if (params.rangeEnd === undefined) return parseParams(method, { ...params, ranges: selectors });
   throw new TableError(
     'invalid_params',
-    'rangeEnd needs a single key; use prefix to watch several ranges',
+    'rangeEnd requires exactly one key parameter; use prefix to watch multiple ranges',
   );
 }
 

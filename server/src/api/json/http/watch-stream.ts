@@ -293,6 +293,6 @@ function parseEventId(lastEventId: string | string[] | undefined): EventId | und
   }
   throw new TableError(
     'invalid_params',
-    `Last-Event-ID must be the id of an event, which is a revision; got ${JSON.stringify(lastEventId)}`,
+    `Last-Event-ID must be an event ID (a revision number); got ${JSON.stringify(lastEventId)}`,
   );
 }

@@ -28,7 +28,7 @@ export function authMethods(service: Service): MethodGroup<'auth.'> {
       if (token !== undefined || name === undefined || password === undefined) {
         throw new TableError(
           'invalid_params',
-          'auth.login requires name and password, or only token',
+          'auth.login requires either name and password, or token alone',
         );
       }
       const login = await authentication.login(name, password);
@@ -36,11 +36,13 @@ export function authMethods(service: Service): MethodGroup<'auth.'> {
     },
     'auth.userAdd': async (params, store) => {
       const { name, noPassword = false } = params;
-      const password = noPassword ? undefined : newPassword(params, 'set a password or noPassword');
+      const password = noPassword
+        ? undefined
+        : newPassword(params, 'provide a password or set noPassword');
       return changed(await store.run('auth.userAdd', { name, password }));
     },
     'auth.userChangePassword': async (params, store) => {
-      const password = newPassword(params, 'set the new password');
+      const password = newPassword(params, 'provide the new password');
       const request = { name: params.name, password };
       return changed(await store.run('auth.userChangePassword', request));
     },
@@ -68,7 +70,7 @@ function newPassword(
   if (password !== undefined && passwordHash !== undefined) {
     throw new TableError(
       'invalid_params',
-      'params.password and params.passwordHash exclude each other; use only one of them',
+      'params.password and params.passwordHash are mutually exclusive',
     );
   }
   if (passwordHash !== undefined) return { passwordHash };

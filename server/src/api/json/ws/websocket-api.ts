@@ -78,7 +78,7 @@ export class WebSocketApi {
     if (offered !== undefined && !offered.split(',').some((name) => name.trim() === subprotocol)) {
       throw new TableError(
         'invalid_request',
-        `this member supports only the subprotocol ${subprotocol}; the client offers ${offered}`,
+        `this member supports only the subprotocol ${subprotocol}; the client offered ${offered}`,
       );
     }
     this.#server.handleUpgrade(request, socket, head, (webSocket) => {
@@ -177,11 +177,15 @@ class Connection {
           else webSocket.pause();
         },
         finish: () =>
-          this.#outbox.end(() => this.#closeWith('goingAway', 'the member is stopping')),
+          this.#outbox.end(() => this.#closeWith('goingAway', 'the member is shutting down')),
       },
     });
     webSocket.on('message', (data, isBinary) => {
-      if (isBinary) this.#closeWith('unsupportedData', 'frames are JSON text, not binary');
+      if (isBinary)
+        this.#closeWith(
+          'unsupportedData',
+          'binary frames are not supported; send JSON in text frames',
+        );
       else this.#protocol.receive(data.toString());
     });
     // For a malformed or too large frame, ws sends the right close code (1009, 1002, 1007).
@@ -192,7 +196,7 @@ class Connection {
     if (this.#countStall() > stallSweeps) {
       this.terminate();
     } else if (this.#countSilence() > this.#options.silenceSweeps) {
-      this.#closeWith('policyViolation', 'the client sent nothing for too long, not even a pong');
+      this.#closeWith('policyViolation', 'idle timeout: the client did not respond to pings');
     }
   }
 
