@@ -30,7 +30,7 @@ import { openCredentials, refuseEtcdDirectory } from './start/check.ts';
 import { type Closers, closeAll, openClientPort, serveClients } from './start/clients.ts';
 import type { DataHost } from './start/data.ts';
 import { enableAuth } from './start/enable-auth.ts';
-import { type Log, type Logger, logOver, openLog } from './start/log.ts';
+import { type Log, type Logger, logOver, openLog, openServeLog } from './start/log.ts';
 import { memberOptions, requestLimitsOf } from './start/member-options.ts';
 import { heapBytesMax } from './start/memory.ts';
 import { listenForPeers, settlePeerPort } from './start/peer-port.ts';
@@ -111,7 +111,7 @@ export async function startMember(options: StartOptions = {}): Promise<RunningMe
  */
 export async function runMember(
   config: MemberConfig,
-  log: Log = openLog(config),
+  log: Log = openServeLog(config),
 ): Promise<RunningMember> {
   try {
     return await openMember(config, log);

@@ -141,6 +141,21 @@ export function openLog(
   return log;
 }
 
+/**
+ * The log of `lockstep serve`, which prints the error that stops it to standard error. A terminal would show that error
+ * twice, so the `failed` event is omitted there. JSON logs keep it.
+ */
+export function openServeLog(config: Parameters<typeof openLog>[0]): Log {
+  const log = openLog(config);
+  if (!isatty(1) || !isatty(2)) return log;
+  return {
+    ...log,
+    process: (event, sentence, fields) => {
+      if (event !== 'failed') log.process(event, sentence, fields);
+    },
+  };
+}
+
 const silence: Logger = { info: () => {}, warn: () => {}, error: () => {} };
 
 /** Returns a log that passes the events of a member to `logger`. */
