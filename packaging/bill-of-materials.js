@@ -13,7 +13,7 @@ export async function billOfMaterials(manifest, nodeVersion, repository) {
   }));
   const node = {
     ...componentOf('platform', { name: 'node', version: nodeVersion, license: 'MIT' }, 'generic'),
-    description: 'Part of all files except the npm packages.',
+    description: 'Included in all release artifacts except the npm packages.',
     cpe: `cpe:2.3:a:nodejs:node.js:${nodeVersion}:*:*:*:*:*:*:*`,
   };
   const unique = new Map([node, ...libraries].map((one) => [one.purl, one]));

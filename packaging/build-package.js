@@ -56,7 +56,7 @@ export async function exitOnError(work) {
 export function requireTool(program, debianPackage, alternative = '') {
   if (spawnSync(program, ['--version']).error === undefined) return;
   throw new Error(
-    `${program} is missing; on Debian: apt-get install ${debianPackage}${alternative}`,
+    `${program} is not installed; on Debian, run "apt-get install ${debianPackage}"${alternative}`,
   );
 }
 

@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 export const sentinelFuse = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2';
 
 export const officialBuilds =
-  'unpack an official build of the newest LTS version from https://nodejs.org/dist/, and name its bin/node with --node PATH';
+  'unpack an official build of the newest LTS version from https://nodejs.org/dist/, and pass the path of its bin/node to --node';
 
 /** The last day with security updates, from https://github.com/nodejs/Release/blob/main/schedule.json. */
 const endsOfLife = {
@@ -22,13 +22,14 @@ const endsOfLife = {
   27: '2030-04-30',
 };
 
-/** Returns the version of the Node at this path. @throws Error if it cannot become a single executable. */
+/** Returns the version of the Node at this path. @throws Error if it cannot be used to build a single executable. */
 export function versionOfContainedNode(node) {
   const { stdout } = spawnSync(node, ['--version'], { encoding: 'utf8' });
   const [, version] = /^v(\d+\.\d+\.\d+)/.exec(stdout ?? '') ?? [];
-  if (version === undefined) throw new Error(`--node is "${node}", which does not run as Node`);
+  if (version === undefined)
+    throw new Error(`--node is "${node}", which is not a working Node executable`);
   if (!readFileSync(node).includes(sentinelFuse)) {
-    throw new Error(`${node} cannot become a single executable; ${officialBuilds}`);
+    throw new Error(`${node} cannot be used to build a single executable; ${officialBuilds}`);
   }
   return version;
 }
@@ -37,8 +38,8 @@ export function versionOfContainedNode(node) {
 export function whyUnmaintained(version, now = new Date()) {
   const end = endsOfLife[Number.parseInt(version, 10)];
   if (end === undefined) {
-    return `Node ${version} has no end of life in packaging/contained-node.js, so it may get no security updates`;
+    return `Node ${version} has no end-of-life date in packaging/contained-node.js, so it may not receive security updates`;
   }
   if (now.toISOString().slice(0, 10) <= end) return undefined;
-  return `Node ${version} reached its end of life on ${end}, and gets no security updates`;
+  return `Node ${version} reached end of life on ${end} and no longer receives security updates`;
 }

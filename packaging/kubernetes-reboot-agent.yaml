@@ -1,10 +1,10 @@
-# The reboot agent on each node, with the image of packaging/reboot-agent.dockerfile: see docs/extras/kubernetes.md. All
-# objects are in the namespace of the store, so that the names of its members can be resolved.
+# Runs the reboot agent on every node, using the image built from packaging/reboot-agent.dockerfile. All objects are in the
+# same namespace as the store so that its members' names resolve. See docs/extras/kubernetes.md.
 apiVersion: v1
 kind: ConfigMap
 metadata: { name: lockstep-reboot-agent, namespace: default }
 data:
-  # The members of packaging/kubernetes.yaml.
+  # The members defined in packaging/kubernetes.yaml.
   LOCKSTEP_ENDPOINTS: lockstep-0.lockstep:2379,lockstep-1.lockstep:2379,lockstep-2.lockstep:2379
 ---
 apiVersion: v1
@@ -38,11 +38,11 @@ spec:
       labels: { app: lockstep-reboot-agent }
     spec:
       serviceAccountName: lockstep-reboot-agent
-      # Otherwise Kubernetes sets LOCKSTEP_* variables that are not settings.
+      # Prevents Kubernetes from injecting LOCKSTEP_* environment variables that are not valid settings.
       enableServiceLinks: false
-      # To run systemctl on the node, and to read its files below /proc/1/root.
+      # Needed to run systemctl on the node and to read its files under /proc/1/root.
       hostPID: true
-      # Checks such as tcp:127.0.0.1:9100 mean the node. Also prevents a second agent that runs as a service.
+      # Makes checks such as tcp:127.0.0.1:9100 target the node, and prevents a second agent from running there as a service.
       hostNetwork: true
       dnsPolicy: ClusterFirstWithHostNet
       priorityClassName: system-node-critical
@@ -56,7 +56,7 @@ spec:
       containers:
         - name: agent
           image: lockstep-reboot-agent
-          # Options of "lockstep reboot agent".
+          # Options for "lockstep reboot agent".
           args: [--group, workers, --no-store-commands]
           securityContext: { privileged: true }
           resources:
@@ -66,16 +66,16 @@ spec:
               valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
           envFrom:
             - configMapRef: { name: lockstep-reboot-agent }
-            # For a store that requires a login: LOCKSTEP_USER.
+            # Provides LOCKSTEP_USER if the store requires authentication.
             - secretRef: { name: lockstep-reboot-agent, optional: true }
           volumeMounts:
             - { name: state, mountPath: /var/lib/lockstep-reboot-agent }
       volumes:
-        # Contains the secret by which the store recognises the node.
+        # Holds the secret that identifies this node to the store.
         - name: state
           hostPath: { path: /var/lib/lockstep-reboot-agent, type: DirectoryOrCreate }
 ---
-# The same for the nodes of the control plane, which are a group of their own.
+# The same DaemonSet for control plane nodes, which form a separate group.
 apiVersion: apps/v1
 kind: DaemonSet
 metadata: { name: lockstep-reboot-agent-control-plane, namespace: default }
@@ -135,8 +135,8 @@ roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: lockste
 subjects:
   - { kind: ServiceAccount, name: lockstep-reboot-server, namespace: default }
 ---
-# Has the metrics, sends webhooks, and removes hosts whose Node was deleted. The agents grant the slots, because a drain
-# evicts this pod.
+# Serves metrics, sends webhooks, and removes hosts whose Node was deleted. Reboot slots are granted by the agents instead,
+# because draining a node can evict this pod.
 apiVersion: apps/v1
 kind: Deployment
 metadata: { name: lockstep-reboot-server, namespace: default }
@@ -179,7 +179,7 @@ spec:
             - configMapRef: { name: lockstep-reboot-agent }
             - secretRef: { name: lockstep-reboot-agent, optional: true }
 ---
-# Whoever reaches a store without users can reboot every node.
+# Without authentication, anyone who can reach the store can reboot every node.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata: { name: lockstep, namespace: default }
@@ -190,13 +190,13 @@ spec:
     - from: [{ podSelector: { matchLabels: { app: lockstep } } }]
     - ports: [{ port: 2379 }]
       from:
-        # The agents have the addresses of their nodes. Set the network of the nodes, without that of the pods.
+        # Agents connect from their node's address. Set this to the node CIDR, excluding the pod network.
         - ipBlock: { cidr: 10.0.0.0/24 }
         - podSelector: { matchLabels: { lockstep/client: 'true' } }
     # Probes and metrics.
     - ports: [{ port: 2381 }]
 ---
-# The port of the metrics also answers FleetLock, by which a pod could take a slot.
+# The metrics port also serves FleetLock, which any pod could otherwise use to take a reboot slot.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata: { name: lockstep-reboot-server, namespace: default }
@@ -204,5 +204,5 @@ spec:
   podSelector:
     matchLabels: { app: lockstep-reboot-server }
   ingress:
-    # Set the namespace of Prometheus.
+    # Set this to the namespace that Prometheus runs in.
     - from: [{ namespaceSelector: { matchLabels: { kubernetes.io/metadata.name: monitoring } } }]

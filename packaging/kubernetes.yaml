@@ -1,5 +1,5 @@
-# Three members in Kubernetes, with the image of packaging/Dockerfile. Clients connect to lockstep:2379. Every pod that reaches
-# this port can read and write all keys, so restrict access by a NetworkPolicy, or as in docs/operate/security.md.
+# A three-member cluster, using the image built from packaging/Dockerfile. Clients connect to lockstep:2379. Any pod that can
+# reach this port can read and write all keys, so restrict access with a NetworkPolicy or see docs/operate/security.md.
 apiVersion: v1
 kind: Service
 metadata: { name: lockstep }
@@ -12,7 +12,7 @@ spec:
     - { name: clients, port: 2379 }
     - { name: members, port: 2380 }
 ---
-# Two of three members are a majority, so nodes that are drained may take down only one member at a time.
+# Quorum requires two of the three members, so node drains may evict only one member at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: { name: lockstep }
@@ -27,7 +27,7 @@ metadata: { name: lockstep }
 spec:
   serviceName: lockstep
   replicas: 3
-  # A new cluster starts when all its members are running.
+  # A new cluster cannot bootstrap until all of its members are running.
   podManagementPolicy: Parallel
   selector:
     matchLabels: { app: lockstep }
@@ -35,18 +35,18 @@ spec:
     metadata:
       labels: { app: lockstep }
     spec:
-      # Otherwise Kubernetes sets LOCKSTEP_* variables that are not settings.
+      # Prevents Kubernetes from injecting LOCKSTEP_* environment variables that are not valid settings.
       enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         fsGroup: 10001
         seccompProfile: { type: RuntimeDefault }
-      # At most one member on a node, unless there are fewer nodes than members; if possible, also in a zone.
+      # At most one member per node, unless there are fewer nodes than members. Also spreads them across zones if possible.
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: DoNotSchedule
-          # Otherwise nodes count that take no member, such as those of the control plane.
+          # Ignores nodes that cannot run a member, such as tainted control plane nodes.
           nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels: { app: lockstep }
@@ -68,9 +68,9 @@ spec:
             - { name: LOCKSTEP_PEER_ADVERTISE, value: '$(LOCKSTEP_NAME).lockstep:2380' }
             - name: LOCKSTEP_INITIAL_CLUSTER
               value: lockstep-0=lockstep-0.lockstep:2380,lockstep-1=lockstep-1.lockstep:2380,lockstep-2=lockstep-2.lockstep:2380
-            # The name of the service, which is not the address of a member.
+            # Allows the Service name, which differs from each member's own address.
             - { name: LOCKSTEP_ALLOW_ORIGIN, value: 'lockstep:2379' }
-            # For probes and Prometheus, also if clients need a certificate.
+            # Lets probes and Prometheus connect even when client certificates are required.
             - { name: LOCKSTEP_METRICS_LISTEN, value: '0.0.0.0:2381' }
           ports:
             - { name: clients, containerPort: 2379 }
@@ -78,7 +78,7 @@ spec:
             - { name: status, containerPort: 2381 }
           readinessProbe:
             httpGet: { path: /readyz, port: status }
-          # Also succeeds while the member reads a large store or joins the cluster.
+          # Passes even while the member is loading a large store or joining the cluster.
           livenessProbe:
             exec: { command: [lockstep, health, --alive] }
             periodSeconds: 30

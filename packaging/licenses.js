@@ -23,7 +23,7 @@ async function licenseOfNode(node) {
     if (text !== undefined) return text;
   }
   console.error(
-    `${base} has no LICENSE of Node; before you publish packages, use an official build`,
+    `${base} does not contain Node's LICENSE file; use an official Node build for packages that you publish`,
   );
   return 'https://github.com/nodejs/node/blob/main/LICENSE';
 }

@@ -1,4 +1,4 @@
-# packaging/rpm.js defines the values in lower case.
+# packaging/rpm.js defines the lowercase macros.
 Name: lockstep
 Version: %{project_version}
 Release: 1
@@ -7,10 +7,10 @@ License: %{project_license}
 %{?project_url:URL: %{project_url}}
 Requires(pre): /usr/sbin/useradd
 
-# The executable contains the program as a note that these steps would remove.
+# The program is embedded in the executable as an ELF note, which these steps would strip.
 %global debug_package %{nil}
 %global __os_install_post %{nil}
-# The links would conflict with the package of the same Node.
+# Build ID links would conflict with a package of the same Node build.
 %global _build_id_links none
 %global _binary_payload w10.zstdio
 
@@ -49,14 +49,14 @@ if [ -d /run/systemd/system ]; then
   if [ "$1" -gt 1 ]; then systemctl try-restart lockstep.service; fi
 fi
 if [ "$1" -eq 1 ]; then
-  echo 'To run a secure store, run on one host: lockstep member init'
-  echo 'To coordinate reboots, run on one host: lockstep reboot init --notify URL'
+  echo 'To set up a secure cluster, run this on one host: lockstep member init'
+  echo 'To set up rolling reboots, run this on one host: lockstep reboot init --notify URL'
 fi
 
 %preun
 if [ "$1" -eq 0 ] && [ -d /run/systemd/system ]; then
   if systemctl is-enabled --quiet lockstep-reboot-agent.service; then
-    echo 'Its fleet counts this host as down until you run on another host:'
+    echo 'The fleet will treat this host as down until you run this on another host:'
     echo "  lockstep reboot decommission $(uname -n)"
   fi
   systemctl disable --now lockstep.service lockstep-reboot-agent.service
@@ -66,6 +66,6 @@ fi
 if [ -d /run/systemd/system ]; then systemctl daemon-reload; fi
 if [ "$1" -eq 0 ]; then
   for data in /var/lib/lockstep /var/lib/lockstep-reboot-agent; do
-    if [ -d "$data" ]; then echo "The data in $data remains. To delete it: rm -r $data"; fi
+    if [ -d "$data" ]; then echo "The data in $data was kept. To delete it, run: rm -r $data"; fi
   done
 fi

@@ -1,11 +1,11 @@
-# Image of the reboot agent for Kubernetes nodes: the image of packaging/Dockerfile, with kubectl and the drain commands.
+# Reboot agent image for Kubernetes nodes. Adds kubectl and the drain scripts to the image built from packaging/Dockerfile.
 #   docker build --tag lockstep-reboot-agent --file packaging/reboot-agent.dockerfile .
 FROM lockstep
 
-# The agent reboots the node.
+# The agent needs root to reboot the node.
 USER root
 RUN apt-get update && apt-get install -y --no-install-recommends jq && rm -r /var/lib/apt/lists/*
-# BuildKit sets this. A default would replace its value.
+# Set by BuildKit. A default here would override it.
 ARG TARGETARCH
 ARG KUBECTL=https://dl.k8s.io/release/v1.33.1/bin/linux/${TARGETARCH}/kubectl
 ADD --chmod=0755 ${KUBECTL} /usr/local/bin/kubectl

@@ -11,10 +11,10 @@ import { manifestIn, root } from './libraries.js';
 import { currentCommit, hasUncommittedChanges, repositoryUrl } from './repository.js';
 
 const usage = `usage: npm run release -- [OPTION...]
-  --repository URL   the address that the packages name; by default that of git's remote "origin"
-  --node PATH        the Node that the executable contains; by default the one that runs this script
-  --unmaintained     accept a Node that has reached its end of life
-  --without KIND     omit deb or rpm, whose tools this host lacks; may be repeated
+  --repository URL   repository URL for the package metadata (default: the Git remote "origin")
+  --node PATH        Node binary to embed in the executable (default: the one running this script)
+  --unmaintained     allow a Node version that has reached end of life
+  --without KIND     skip deb or rpm if its build tools are not installed (repeatable)
 `;
 
 /** The packages that need a program besides tar, with its Debian package. */
@@ -39,7 +39,7 @@ await exitOnError(async () => {
   const unmaintained = whyUnmaintained(nodeVersion);
   if (unmaintained !== undefined && !values.unmaintained) {
     throw new Error(
-      `${unmaintained}; ${officialBuilds}\nTo build with this Node anyway: npm run release -- --unmaintained`,
+      `${unmaintained}; ${officialBuilds}\nTo build with this Node version anyway: npm run release -- --unmaintained`,
     );
   }
   await release({ kinds, repository, node, nodeVersion, unmaintained });
@@ -77,7 +77,7 @@ function kindsWithout(omitted) {
   if (unknown !== undefined) throw new Error(`--without is "${unknown}"; it must be deb or rpm`);
   const kinds = Object.keys(tools).filter((kind) => !omitted.includes(kind));
   for (const kind of kinds) {
-    requireTool(...tools[kind], `, or omit the package: npm run release -- --without ${kind}`);
+    requireTool(...tools[kind], `, or skip the package: npm run release -- --without ${kind}`);
   }
   return ['npm', 'archive', 'image', ...kinds];
 }
@@ -94,7 +94,7 @@ function runScript(name, ...flags) {
 /** Fills in release-notes.md. `{*.deb}` is the file whose name ends so; a line with a missing file or value is dropped. */
 async function notesOf(values, files) {
   const commit = currentCommit();
-  const uncommitted = hasUncommittedChanges() ? ' with changes that were not committed' : '';
+  const uncommitted = hasUncommittedChanges() ? ' with uncommitted changes' : '';
   const source = commit === undefined ? 'a copy of the sources' : `commit ${commit}${uncommitted}`;
   const known = { ...values, source, arch: process.arch, changes: await changesOf(values.version) };
   const textOf = (name) =>
@@ -136,8 +136,8 @@ async function report(output, version, repository) {
   }
   if (repository === undefined) {
     console.error(
-      'The packages name no repository; to name one: npm run release -- --repository URL',
+      'The packages have no repository URL. To set one, run: npm run release -- --repository URL',
     );
   }
-  if (hasUncommittedChanges()) console.error('The files contain changes that are not committed.');
+  if (hasUncommittedChanges()) console.error('This build includes uncommitted changes.');
 }

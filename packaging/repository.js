@@ -10,9 +10,7 @@ export function repositoryUrl(given) {
   if (given === undefined) return webAddressOf(git('remote', 'get-url', 'origin') ?? '');
   const url = webAddressOf(given);
   if (url !== undefined) return url;
-  throw new Error(
-    `--repository is "${given}"; it must be the https:// or ssh address of a repository`,
-  );
+  throw new Error(`--repository is "${given}"; it must be an HTTPS or SSH repository URL`);
 }
 
 /** Returns undefined outside of a clone. */

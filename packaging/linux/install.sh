@@ -1,11 +1,11 @@
 #!/bin/sh
-# Installs Lockstep from this folder. To upgrade, run the script of the new version.
+# Installs Lockstep from this directory. To upgrade, run the new version's install script.
 set -eu
 
 usage() {
   cat <<'END'
-usage: ./install.sh                 installs the command in /usr/local/bin, and the systemd services; requires root
-       ./install.sh --prefix DIR    installs only the command, in DIR/bin
+usage: ./install.sh                 install the CLI in /usr/local/bin, plus the systemd services (requires root)
+       ./install.sh --prefix DIR    install only the CLI, in DIR/bin
 END
 }
 
@@ -18,13 +18,13 @@ case "$#:${1:-}" in
 esac
 cd "$(dirname "$0")"
 
-# Checks before anything is replaced.
+# Check dependencies before replacing anything.
 if ldd ./lockstep 2>/dev/null | grep -q 'libatomic.*not found'; then
-  echo 'Lockstep needs the library libatomic: "apt install libatomic1" on Debian and Ubuntu, "dnf install libatomic" on Fedora.' >&2
+  echo 'Lockstep requires libatomic. Run "apt install libatomic1" on Debian or Ubuntu, or "dnf install libatomic" on Fedora.' >&2
   exit 1
 fi
 
-# Replaces a file in one step, so that it may be in use.
+# Replaces a file atomically, which is safe even while it is in use.
 put() {
   mkdir -p "$(dirname "$3")"
   cat "$2" >"$3.new"
@@ -33,7 +33,7 @@ put() {
   echo "installed $3"
 }
 
-# Keeps settings that were changed.
+# Never overwrites an existing configuration file.
 put_settings() {
   if [ -e "$3" ]; then echo "kept $3"; else put "$@"; fi
 }
@@ -58,7 +58,7 @@ if [ -n "$prefix" ]; then
 fi
 
 if [ "$(id -u)" -ne 0 ]; then
-  echo 'Only root can install the services. Use sudo, or install only the command: ./install.sh --prefix ~/.local' >&2
+  echo 'Installing the services requires root. Use sudo, or install only the CLI: ./install.sh --prefix ~/.local' >&2
   exit 1
 fi
 put 755 lockstep /usr/local/bin/lockstep
@@ -80,5 +80,5 @@ if [ -d /run/systemd/system ]; then
   systemctl try-restart lockstep.service
 fi
 echo
-echo 'To run a secure store, run on one host: lockstep member init'
-echo 'To coordinate reboots, run on one host: lockstep reboot init --notify URL'
+echo 'To set up a secure cluster, run this on one host: lockstep member init'
+echo 'To set up rolling reboots, run this on one host: lockstep reboot init --notify URL'

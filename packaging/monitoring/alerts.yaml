@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. The job of each cluster must have "lockstep" in its name.
+# Prometheus alerting rules. Each cluster's scrape job must have "lockstep" in its name.
 groups:
   - name: lockstep
     rules:
@@ -7,7 +7,7 @@ groups:
         for: 3m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} does not answer.'
+          summary: '{{ $labels.instance }} is unreachable.'
 
       # Members that are down cannot report that they have no leader.
       - alert: LockstepMajorityDown
@@ -17,62 +17,62 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: 'Half or more of the members of {{ $labels.job }} do not answer.'
+          summary: 'Half or more of the members of {{ $labels.job }} are unreachable.'
 
       - alert: LockstepNoLeader
         expr: etcd_server_has_leader{job=~".*lockstep.*"} == 0
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.instance }} has no leader: there is no majority, or it is cut off.'
+          summary: '{{ $labels.instance }} has no leader. The cluster has lost quorum, or this member is partitioned from it.'
 
-      # Also finds stores that cannot reach each other. A gateway has the cluster version 0.
+      # Also detects split brain when the two sides cannot reach each other. Gateways report cluster version 0.
       - alert: LockstepTwoLeaders
         expr: sum by (job) (etcd_server_is_leader and on (job, instance) lockstep_cluster_version > 0) > 1
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.job }} has {{ $value }} leaders: its members form separate stores.'
+          summary: 'Split brain: {{ $labels.job }} has {{ $value }} leaders, so its members have formed separate clusters.'
 
       - alert: LockstepSecondStore
         expr: lockstep_other_store_members > 0
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.instance }} has found a second store: lockstep status names it.'
+          summary: 'Split brain: {{ $labels.instance }} has detected a second cluster. Run "lockstep status" for details.'
 
       - alert: LockstepLearnerStuck
         expr: max by (job) (lockstep_pending_voters) > 0
         for: 30m
         labels: { severity: warning }
         annotations:
-          summary: 'A new member of {{ $labels.job }} does not vote: lockstep member list names it.'
+          summary: 'A new member of {{ $labels.job }} is still not a voter. Run "lockstep member list" to identify it.'
 
       - alert: LockstepLeaderChanges
         expr: increase(etcd_server_leader_changes_seen_total{job=~".*lockstep.*"}[15m]) > 3
         labels: { severity: warning }
         annotations:
-          summary: 'The leader changes often: the network, the disk or the CPU is too slow.'
+          summary: 'The leader is changing frequently. Check for a slow network, disk or CPU.'
 
       - alert: LockstepAlarm
         expr: lockstep_alarms > 0
         labels: { severity: critical }
         annotations:
-          summary: 'The alarm {{ $labels.alarm }} is active.'
+          summary: 'The {{ $labels.alarm }} alarm is active.'
 
       - alert: LockstepDiskLoss
         expr: increase(lockstep_disk_losses_total[1d]) > 0
         labels: { severity: warning }
         annotations:
-          summary: 'The disk of a member has lost stored writes: lockstep status names it.'
+          summary: 'A member has lost writes that were synced to its disk. Run "lockstep status" to identify it.'
 
       - alert: LockstepDiskSpace
-        # Room for two snapshots of the keys, and for the log.
+        # Enough space for two snapshots plus the log.
         expr: lockstep_disk_free_bytes < 2 * etcd_mvcc_db_total_size_in_use_in_bytes + 128 * 1024 * 1024
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: 'The disk of {{ $labels.instance }} has only {{ $value | humanize1024 }}B free.'
+          summary: '{{ $labels.instance }} has only {{ $value | humanize1024 }}B of free disk space.'
 
       - alert: LockstepQuota
         # A gateway has no quota.
@@ -80,23 +80,23 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its quota.'
+          summary: '{{ $labels.instance }} is using {{ $value | humanizePercentage }} of its quota.'
 
       - alert: LockstepSlowDisk
         expr: histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket{job=~".*lockstep.*"}[5m])) > 0.1
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: 'Writes to the disk of {{ $labels.instance }} take {{ $value | humanizeDuration }}.'
+          summary: 'Disk writes on {{ $labels.instance }} are slow: p99 latency is {{ $value | humanizeDuration }}.'
 
       - alert: LockstepOverloaded
         expr: histogram_quantile(0.99, rate(lockstep_event_loop_delay_seconds_bucket[5m])) > 0.1
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: 'The CPU of {{ $labels.instance }} is overloaded.'
+          summary: 'The CPU on {{ $labels.instance }} is overloaded.'
 
-      # In the last 30 days, or in the last quarter of a shorter validity.
+      # Fires 30 days before expiry, or in the last quarter of a short-lived certificate's lifetime.
       - alert: LockstepCertificate
         expr: >-
           lockstep_certificate_expiration_timestamp_seconds - time() < 30 * 86400
@@ -104,32 +104,32 @@ groups:
           (lockstep_certificate_expiration_timestamp_seconds - lockstep_certificate_start_timestamp_seconds) / 4
         labels: { severity: warning }
         annotations:
-          summary: 'A certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.'
+          summary: 'A certificate on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.'
 
-      # For clusters that exist for two days; a gateway has the cluster version 0. A member forgets its last backup when it
-      # restarts, so that only the values of two days together show a recent one.
+      # Applies to clusters that are at least two days old (gateways report cluster version 0). A member forgets its last
+      # backup time when it restarts, so the rule takes the maximum over two days.
       - alert: LockstepBackup
         expr: >-
           max by (job) (max_over_time(lockstep_cluster_version[1d] offset 2d)) > 0
           unless max by (job) (max_over_time(lockstep_last_backup_timestamp_seconds[2d])) > time() - 2 * 86400
         labels: { severity: warning }
         annotations:
-          summary: 'No backup of {{ $labels.job }} was saved for two days.'
+          summary: '{{ $labels.job }} has not been backed up in two days.'
 
       - alert: LockstepOpenFiles
         expr: process_open_fds{job=~".*lockstep.*"} / process_max_fds > 0.8
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} soon reaches its limit of open files and connections.'
+          summary: '{{ $labels.instance }} is close to its file descriptor limit.'
 
       - alert: LockstepLogLinesLost
         expr: increase(lockstep_log_lines_lost_total[15m]) > 0
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} cannot write its log.'
+          summary: '{{ $labels.instance }} is dropping log lines because it cannot write to standard output.'
 
-  # From the metrics of "lockstep reboot serve".
+  # These rules use the metrics exported by "lockstep reboot serve".
   - name: lockstep-reboots
     rules:
       - alert: LockstepRebootsStopped
@@ -143,39 +143,39 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: 'Hosts wait for an operator because of {{ $labels.reason }}. Run "lockstep reboot status".'
+          summary: 'Hosts are waiting for an operator because of {{ $labels.reason }}. Run "lockstep reboot status".'
 
       - alert: LockstepRebootsStandStill
         expr: lockstep_reboot_stands_still > 0
         for: 30m
         labels: { severity: warning }
         annotations:
-          summary: 'No host of the group {{ $labels.group }} can reboot. Run "lockstep reboot patched".'
+          summary: 'No host in group {{ $labels.group }} can reboot. Run "lockstep reboot patched".'
 
       - alert: LockstepRebootMessagesLost
         expr: lockstep_reboot_webhooks_failing > 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: 'The messages about reboots do not reach their webhook. Run "lockstep reboot status".'
+          summary: 'Reboot notifications are not reaching their webhook. Run "lockstep reboot status".'
 
       - alert: LockstepRebootNeedUnknown
         expr: lockstep_reboot_hosts_cannot_tell > 0
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: '{{ $value }} hosts of the group {{ $labels.group }} cannot tell whether they need a reboot.'
+          summary: '{{ $value }} hosts in group {{ $labels.group }} cannot determine whether they need a reboot.'
 
       - alert: LockstepRebootsOverdue
         expr: lockstep_reboot_oldest_waiting_seconds > 14 * 86400
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: 'A host of the group {{ $labels.group }} has waited {{ $value | humanizeDuration }} for its reboot.'
+          summary: 'A host in group {{ $labels.group }} has been waiting {{ $value | humanizeDuration }} to reboot.'
 
       - alert: LockstepHostsDisconnected
         expr: lockstep_reboot_hosts_disconnected > 0
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: '{{ $value }} hosts of the group {{ $labels.group }} have no connected agent.'
+          summary: '{{ $value }} hosts in group {{ $labels.group }} have no connected agent.'

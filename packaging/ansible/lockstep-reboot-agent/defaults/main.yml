@@ -1,7 +1,8 @@
-# The Debian package or RPM, as a file on the control node. If empty, Lockstep must be installed already.
+# Path to the Debian package or RPM on the control node. If empty, Lockstep must already be installed.
 lockstep_package: ''
-# What "lockstep reboot init" has printed, and the options of the agent, such as: --serves URL
+# The join token printed by "lockstep reboot init", and agent options such as --serves URL.
 lockstep_reboot_token: ''
 lockstep_reboot_options: ''
-# Instead of a token, the variables in /etc/lockstep/reboot-agent.env: LOCKSTEP_ENDPOINTS, LOCKSTEP_REBOOT_OPTIONS and others.
+# Alternative to a token: environment variables to write to /etc/lockstep/reboot-agent.env, such as LOCKSTEP_ENDPOINTS
+# and LOCKSTEP_REBOOT_OPTIONS.
 lockstep_reboot_settings: {}

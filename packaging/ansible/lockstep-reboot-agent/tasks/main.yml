@@ -5,7 +5,8 @@
       - "'--group' in lockstep_reboot_settings.LOCKSTEP_REBOOT_OPTIONS | default('')"
       - lockstep_reboot_settings.values() | select('search', '\n') | list | length == 0
     fail_msg: >-
-      give lockstep_reboot_token, or else lockstep_reboot_settings must contain LOCKSTEP_ENDPOINTS, and LOCKSTEP_REBOOT_OPTIONS with a --group, each on one line
+      Set either lockstep_reboot_token or lockstep_reboot_settings. The settings must contain LOCKSTEP_ENDPOINTS and
+      LOCKSTEP_REBOOT_OPTIONS (including --group), and values must not contain line breaks.
     quiet: true
   when: lockstep_reboot_token == ''
 
