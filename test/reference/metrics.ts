@@ -7,12 +7,12 @@ export function metricsPage(): string {
   return page(
     '# Metrics',
     [
-      '`GET /metrics` returns the metrics below in the text format of Prometheus. A member serves this path on its client port,',
-      'and on each port that you set with `--metrics-listen`. Metrics that begin with `etcd_` or `grpc_` mean the same as in etcd.',
-      '[Monitoring](../operate/monitoring.md) explains which metrics to watch. [Log events](log-events.md) describes the log.',
+      '`GET /metrics` returns the metrics below in the Prometheus text format. A member serves this path on its client port',
+      'and on every `--metrics-listen` address. Metrics prefixed with `etcd_` or `grpc_` have the same meaning as in etcd.',
+      '[Monitoring](../operate/monitoring.md) explains which metrics to watch, and [Log events](log-events.md) describes the log output.',
     ].join('\n'),
     table(
-      ['Name', 'Type', 'Meaning'],
+      ['Name', 'Type', 'Description'],
       described.map(({ name, type, help }) => [code(name), type, help]),
     ),
   );
@@ -24,15 +24,15 @@ export function logEventsPage(): string {
     '# Log events',
     [
       'For each event, a member writes one line of JSON to standard output. Every line has the fields `time`, `level`,',
-      '`member` (the name of the member), `event` and `msg` (a sentence for people). The table lists the additional fields of',
-      'each event. The fields `of`, `to`, `peer` and `leader` hold the name of a member. `ofId`, `toId`, `peerId` and `leaderId`',
-      "hold that member's id.",
+      '`member` (the member name), `event` and `msg` (a human-readable message). The table lists the additional fields for',
+      'each event. The fields `of`, `to`, `peer` and `leader` hold a member name, and `ofId`, `toId`, `peerId` and `leaderId`',
+      'hold the corresponding member ID.',
       '',
-      '`--log-level` sets the lowest level that the member writes. The member does not log requests. If standard output is a',
-      'terminal, the member prints only the time and the sentence. To see the JSON in a terminal, run `lockstep serve | cat`.',
+      '`--log-level` sets the minimum level to log. Individual requests are not logged. If standard output is a',
+      'terminal, the member prints only the time and the message. To see the JSON in a terminal, run `lockstep serve | cat`.',
     ].join('\n'),
     table(
-      ['Event', 'Level', 'Meaning and fields'],
+      ['Event', 'Level', 'Description and fields'],
       events.map(([name, { level, meaning }]) => [code(name), level, meaning]),
     ),
   );
