@@ -66,7 +66,7 @@ test('auth, user and role commands have the same output as etcdctl', async (t) =
   assertEnds(
     await at('get b', { env }),
     1,
-    /permission denied; .* the right to read "b"\n {2}run "lockstep user get NAME"/,
+    /permission denied; .* permission to read "b"\n {2}run "lockstep user get NAME"/,
   );
   assertPrints(await at('user list --user root:secret', { env }), 'ada\ncert\nroot\n');
   assertPrints(await at('role list --user root:secret'), 'ops\nroot\n');

@@ -16,8 +16,8 @@ const invalidArguments: Readonly<Record<string, readonly BadUse[]>> = {
     ['extra', 'serve takes no arguments'],
     ['--electoin-ms 3', /unknown option '--electoin-ms'\n\(Did you mean --election-ms\?\)/],
     ['--listen', "option '--listen <host:port>' argument missing"],
-    ['--listen x', /--listen is not host:port; use host:port, for example 127\.0\.0\.1:2379/],
-    ['--heartbeat-ms 0', /--heartbeat-ms must be a whole number from 10 to 60000 \(given: "0"\)/],
+    ['--listen x', /--listen must be in the form host:port, for example 127\.0\.0\.1:2379/],
+    ['--heartbeat-ms 0', /--heartbeat-ms must be a whole number from 10 to 60000 \(got "0"\)/],
     [
       '--config /nowhere.yaml',
       /cannot read the configuration file \/nowhere\.yaml: .*no such file/,
@@ -151,7 +151,7 @@ const invalidArguments: Readonly<Record<string, readonly BadUse[]>> = {
     ],
     [
       "a --endpoints 'a b'",
-      /the endpoint "a b" is not a valid address: write host:port, for example/,
+      /the endpoint "a b" is not a valid address: use host:port, for example/,
     ],
     ['a -w yaml', /argument 'yaml' is invalid\. Allowed choices are simple, json, table\./],
   ],

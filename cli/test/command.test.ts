@@ -286,7 +286,7 @@ test('lockstep exits with 1 and prints a next step for invalid arguments', async
     [['serve', '--electoin-ms', '3'], /Did you mean --election-ms\?/],
     [
       ['serve', '--listen', 'x', '--name', 'a b'],
-      /--name must be [\s\S]*--listen is not host:port/,
+      /--name must be [\s\S]*--listen must be in the form host:port/,
     ],
     [['serve', '--config', '/nowhere.yaml'], /cannot read the configuration file \/nowhere\.yaml/],
     [['dev', '--members', '9'], /--members is 9; it must be 1, 3 or 5/],

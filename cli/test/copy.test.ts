@@ -56,7 +56,7 @@ test('rename moves the keys of a prefix in one transaction, and leaves those of 
   await run('put', 'b/held', 'pid', '--lease', '16');
   const { revision } = member.store;
   const outcome = await run('rename', 'b/', 'a/', '--yes');
-  assert.equal(outcome.stderr, 'lockstep: left out b/held, because it has a lease\n');
+  assert.equal(outcome.stderr, 'lockstep: skipped b/held because it has a lease\n');
   assert.deepEqual(await stored(), ['a/x=1', 'a/y=2', 'a/z=3', 'b/held=pid']);
   assert.equal(member.store.revision, revision + 1);
   assert.match(
@@ -89,7 +89,7 @@ test('copy refuses prefixes that overlap or have no keys', async (t) => {
   member.put('c/d', '1');
   assertEnds(await run('copy', 'a', 'a/x', '--yes'), 1, /select the same keys/);
   assertEnds(await run('rename', 'a/b', 'a/b', '--exact', '--yes'), 1, /select the same keys/);
-  assertEnds(await run('copy', 'typo', 'c', '--delete', '--yes'), 1, /no key begins with "typo\/"/);
+  assertEnds(await run('copy', 'typo', 'c', '--delete', '--yes'), 1, /no key starts with "typo\/"/);
   assert.equal((await member.pairs({ key: 'c/d' })).length, 1);
 });
 
@@ -99,7 +99,7 @@ test('copy and rename refuse a target of --exact that looks like a folder', asyn
   member.put('c/', '');
   for (const verb of ['copy', 'rename']) {
     const said = async (...words: string[]) => (await run(verb, ...words, '--dry-run')).stderr;
-    assert.match(await said('a/b', 'd/', '--exact'), /"d\/" is a folder.*write d\/b$/m);
+    assert.match(await said('a/b', 'd/', '--exact'), /"d\/" is a folder.*use d\/b$/m);
     assert.equal(await said('a/b', 'd/b', '--exact'), '');
     assert.equal(await said('c/', 'd/', '--exact'), '');
   }

@@ -30,7 +30,7 @@ test('commands find the members by --discovery-srv or its variable', async (t) =
   assert.match(await output(['get', 'a', ...flags, '--endpoints', 'b']), /cannot be used together/);
   assert.match(
     await output(['get', 'a', '--discovery-srv', 'example.org', '--timeout', '300ms']),
-    /no member is responding at srv:\/\/example\.org: .*\n.*no SRV record _etcd-client\._tcp\.example\.org/,
+    /no member is responding at srv:\/\/example\.org: .*\n.*no SRV record found for _etcd-client\._tcp\.example\.org/,
   );
 });
 

@@ -92,7 +92,7 @@ test('revert names the keys beside its folder, and undoes no change whose key wa
     /skipping keys outside the folder web\/: web-eu\/a/,
   );
   const { exitCode, stderr } = await run('revert', 'web', '--change', '2', '--yes');
-  assert.match(stderr, /changed again: web\/a/);
+  assert.match(stderr, /modified since that change: web\/a/);
   assert.equal(exitCode, 1);
 });
 
@@ -150,7 +150,7 @@ test('a value of a .env file that begins with "#" is refused, because readers di
   const { pipe } = await start(t);
   assert.match(
     (await pipe('env', 'A= # empty\nCOLOR=#fff\n', 'a', '--yes')).stderr,
-    /line 2: put quotes/,
+    /line 2: quote this value/,
   );
 });
 
@@ -181,12 +181,12 @@ test('import --delete deletes a section that version 1.1 has left below a value'
   }
 });
 
-test('another order of names is a difference', async (t) => {
+test('key order changes is a difference', async (t) => {
   const { pipe, run } = await start(t);
   await pipe('yaml', '{admin: deny, all: allow}', 's', '--yes');
   await pipe('yaml', '{all: allow, admin: deny}', 'p', '--yes');
   const { exitCode, stdout } = await run('copy', 's', 'p', '--check');
-  assert.match(`${stdout}`, /^~ p\/: another order of names$/m);
+  assert.match(`${stdout}`, /^~ p\/: key order changes$/m);
   assert.equal(exitCode, 5);
 });
 
@@ -221,7 +221,7 @@ test('undoing a change also undoes its types, and none of a later change', async
   await load('{"n": "2"}');
   assert.match(
     (await run('revert', 'v/', '--change', second, '--yes')).stderr,
-    /changed again: v\/n/,
+    /modified since that change: v\/n/,
   );
 });
 
@@ -273,7 +273,7 @@ test('revert selects no other folder, and all keys only if asked in words', asyn
   assert.match((await run('revert', '', '--rev', '1', '--yes')).stderr, /add --all-keys/);
   assert.match(
     (await run('revert', 'typo/', '--change', '2', '--yes')).stderr,
-    /has not changed these keys/,
+    /did not affect these keys/,
   );
   assert.deepEqual(JSON.parse(`${(await run('export', 'web-eu')).stdout}`), { c: 'blue' });
 });
@@ -378,7 +378,7 @@ describe('with users', () => {
       lockstep([...words, '--user', `${user}:secret`], { env: member.env, input });
     const read = async (folder: string, format: string) =>
       `${(await as('root', ['export', folder, '--format', format])).stdout}`;
-    const doubt = /may not read p\/.lockstep-document/;
+    const doubt = /cannot read the type metadata in p\/.lockstep-document/;
     const file = (port: number) =>
       `db:\n  pin: "1234"\n  port: ${port}\n  tls: yes\n  v: "1.10"\nname: x\n`;
     const root = new Client({
@@ -428,7 +428,7 @@ describe('with users', () => {
 
     await start();
     await load('db', 'q/a', { tls: false });
-    const doubt = /may not read q\/.lockstep-document/;
+    const doubt = /cannot read the type metadata in q\/.lockstep-document/;
     assert.match((await as('db', 'export q/a')).stderr, doubt);
     assert.match((await as('db', 'copy q/a q/b --yes')).stderr, doubt);
     assert.deepEqual((await read()).b, { tls: 'auto' });
@@ -495,7 +495,7 @@ test('a change says if it gives the file of a folder another form', async (t) =>
     pin: '12',
   });
   const nested = `${(await pipe('json', '{"db":{"port":1}}', 'a', '--yes')).stdout}`;
-  assert.match(nested, /^~ a\/: .*"files" will write objects and numbers/m);
+  assert.match(nested, /^~ a\/: .*"lockstep files" will write objects and numbers/m);
   assert.deepEqual(await written(), { N: '5', PORT: 80, pin: '12', db: { port: 1 } });
   await run('put', 'c/PORT', '80');
   const flat = `${(await run('copy', 'c', 'a', '--delete', '--yes')).stdout}`;
@@ -563,7 +563,7 @@ test('the import of an export with --upcase is refused, because it would set not
   assertEnds(
     await pipe('env', file, 'a', '--yes'),
     1,
-    /DB_HOST would be a new key beside a\/db\/host/,
+    /DB_HOST would create a new key instead of updating a\/db\/host/,
   );
   assert.equal(member.store.revision, revision);
   assert.equal((await pipe('env', file, 'b', '--yes')).exitCode, 0);
@@ -577,7 +577,7 @@ test('an env file has a variable that can run code only if the user permits its 
   assertEnds(await run('export', 'n', ...permit()), 1, /--permit-variable NODE_OPTIONS/);
   const path = join(folder, 'n.env');
   const { exitCode, stderr } = await run('files', 'n', path, '--once', ...permit('NODE_OPTIONS'));
-  assert.match(stderr, /would act on LD_PRELOAD/);
+  assert.match(stderr, /LD_PRELOAD affects how/);
   assert.deepEqual([exitCode, readFileSync(path, 'utf8')], [1, line]);
   assertPrints(
     await run('export', 'n', ...permit('NODE_OPTIONS', 'LD_PRELOAD')),

@@ -68,6 +68,6 @@ test('a change is not written to a store that has lost its data, and has the sam
   const next = await old.replace({ historyId: '2' });
   t.after(() => next.stop());
   next.put('a/color', 'theirs');
-  await assert.rejects(new GuardedWrite(client, plan).run(), /has lost its data/);
+  await assert.rejects(new GuardedWrite(client, plan).run(), /lost its data/);
   assert.equal((await client.get('a/color')).value, 'theirs');
 });

@@ -244,7 +244,7 @@ test('import writes the values of a file to keys, after showing the differences'
   assert.match((await at('empty.env', '--dry-run')).stderr, /empty\.env contains no values/);
   assert.match(
     (await at('references.env', '--dry-run')).stderr,
-    /references .* are stored as text/,
+    /are stored literally, .* variable references/,
   );
   assert.equal((await at('app.yaml', '--yes', '--delete')).exitCode, 0);
   assert.match(
@@ -271,7 +271,7 @@ test('import refuses a file that it cannot read whole, and says what to do', asy
     1,
     /cannot infer the format .*: set --format to .*, or store .*lockstep put KEY/,
   );
-  assertEnds(await at('a.json'), 1, /nothing was written: .*a\.json, line 2: this is not JSON/);
+  assertEnds(await at('a.json'), 1, /nothing was written: .*a\.json, line 2: invalid JSON/);
   write('empty.yaml', '# nothing');
   assertEnds(
     await at('empty.yaml', '--delete'),

@@ -142,7 +142,7 @@ describe('jobs', () => {
     const { stderr, exitCode } = await member.at('--user', 'joe:pw', 'jobs');
     assert.match(
       stderr,
-      /permission denied; .* right to read all keys.*\n.* a prefix that you have permission to read/,
+      /permission denied; .* permission to read all keys.*\n.* a prefix that you have permission to read/,
     );
     assert.equal(exitCode, 1);
     assert.match(await show('mail/', '--user', 'joe:pw'), /^mail\/send\n/);

@@ -80,8 +80,8 @@ test('defaults fill in what the folder lacks, with their own types', async (t) =
   await client.delete('web/db/pin');
   await client.delete('web/db/port');
   assert.deepEqual((await settled(live)).db, { pin: '1', port: 1 });
-  await assert.rejects(LiveDocument.open(client, 'web', { defaults: 'web/db' }), /same keys/);
-  await assert.rejects(LiveDocument.open(client, { prefix: 'web/' }), /needs a folder/);
+  await assert.rejects(LiveDocument.open(client, 'web', { defaults: 'web/db' }), /must not overlap/);
+  await assert.rejects(LiveDocument.open(client, { prefix: 'web/' }), /requires a folder/);
 });
 
 test('digits that override a text default stay text if a number would change them', async (t) => {
@@ -108,7 +108,7 @@ for (const [older, newer, expected] of [
     await using live = await LiveDocument.open(client, 'shop');
     await client.put(`shop/${newer}`, 'slip');
     assert.deepEqual([await settled(live), live.omitted], [expected, [`shop/${newer}`]]);
-    assert.match(warned.mock.calls[0].arguments[0], new RegExp(`leaves out shop/${newer}:`));
+    assert.match(warned.mock.calls[0].arguments[0], new RegExp(`omits shop/${newer}:`));
     const path = join(folder, 'shop.json');
     const files = await lockstep(['files', 'shop', path, '--format=json', '--nested', '--once'], {
       env,
@@ -180,11 +180,11 @@ describe('with users', () => {
     const warned = t.mock.method(process, 'emitWarning', () => {});
     const live = await LiveDocument.open(limited, 'c/app');
     const doubt =
-      /whether c\/app\/a and other values are text, .* may not read c\/.lockstep-document/;
+      /whether c\/app\/a and other values are strings, .* cannot read the type metadata in c\/.lockstep-document/;
     assert.match(warned.mock.calls[0].arguments[0], doubt);
     assert.match(
       warned.mock.calls[1].arguments[0],
-      /leaves out c\/app\/a\/b: another key has its place/,
+      /omits c\/app\/a\/b: it conflicts with another key/,
     );
     assert.match((await member.at('export', 'c/app', '--user', 'app:secret')).stderr, doubt);
     assert.deepEqual([live.value, live.omitted], [{ a: 1 }, ['c/app/logo', 'c/app/a/b']]);

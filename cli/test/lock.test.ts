@@ -258,7 +258,7 @@ describe('lock and inspect lock', () => {
     await member.client.delete(first);
     assertEnds(await waiting, 0, /^$/);
     await member.client.delete(`${name}/8.b`);
-    assert.match((await at('jobs', name)).stdout.toString(), /missed +1 time.*\n.*succeeded/);
+    assert.match((await at('jobs', name)).stdout.toString(), /missed +1 run.*\n.*succeeded/);
   });
 
   test('lock exits with 122 when its key is deleted', async () => {
@@ -267,7 +267,7 @@ describe('lock and inspect lock', () => {
     await holding.seen('\n');
     await member.client.delete({ prefix: `${name}/` });
     const { stderr, exitCode } = await holding.done;
-    assert.match(stderr, /^lockstep: the lock is lost: .+ was deleted\n$/);
+    assert.match(stderr, /^lockstep: the lock was lost: .+ was deleted\n$/);
     assert.equal(exitCode, 122);
   });
 

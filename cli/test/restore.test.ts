@@ -40,6 +40,6 @@ test('snapshot restore accepts the same flags and variables as serve', async (t)
   ]);
   assert.match(
     refused.stderr,
-    /its peer address is 10\.0\.0\.9:2380; make them equal, for example with --peer-advertise 10\.0\.0\.2:2380$/m,
+    /its peer address is 10\.0\.0\.9:2380; make them match, for example with --peer-advertise 10\.0\.0\.2:2380$/m,
   );
 });

@@ -52,7 +52,7 @@ test('revert of several changes refuses a key that a change between them has wri
   for (const [key, value] of ['a2', 'a3', 'b2', 'c2', 'a4']) member.put(`app/${key}`, `${value}`);
   const undo = (...offsets: number[]) =>
     run('revert', 'app/', '--yes', '--change', offsets.map((offset) => first + offset).join());
-  assert.match((await undo(0, 2, 4)).stderr, /nothing was written, .* changed again: app\/a\n$/);
+  assert.match((await undo(0, 2, 4)).stderr, /nothing was written because .* modified since that change: app\/a\n$/);
   await undo(2, 4);
   assertPrints(await run('get', 'app/', '--prefix'), 'app/a\n3\napp/b\n1\napp/c\n2\n');
 });
@@ -106,7 +106,7 @@ test('revert leaves keys with a lease alone, and does not create keys that had a
   const { stderr } = await run('revert', '', '--rev', `${revision}`, '--yes', '--all-keys');
   assert.equal(
     stderr,
-    'lockstep: skipped a, which has the lease 16\nlockstep: skipped b, which had the lease 16\n',
+    'lockstep: skipped a, which is attached to lease 16\nlockstep: skipped b, which was attached to lease 16\n',
   );
   const pairs = await member.pairs({ key: '\0', rangeEnd: '\0' });
   assert.deepEqual(
@@ -115,12 +115,12 @@ test('revert leaves keys with a lease alone, and does not create keys that had a
   );
 });
 
-test('revert names the oldest revision that is left if its revision is compacted', async (t) => {
+test('revert names the oldest available revision if its revision is compacted', async (t) => {
   const { member, run } = await start(t);
   for (const value of ['1', '2', '3', '4']) member.put('a', value);
   member.compact(4);
   const compacted =
-    /no longer knows the keys of revision 3: the history of a starts at revision 4$/m;
+    /no longer has complete history for revision 3: the history of a starts at revision 4$/m;
   assertEnds(await run('revert', 'a', '--rev', '3', '--yes'), 1, compacted);
   assert.equal((await run('revert', 'a', '--rev', '4', '--yes')).exitCode, 0);
   assertEnds(await run('revert', 'a', '--rev', '99', '--yes'), 1, /to see the current revision/);
@@ -195,7 +195,7 @@ test('revert --at returns to the values of a past time, which history shows', as
   member.put('config/color', 'black');
   await run('compact', `${member.store.revision}`);
   const compacted = await run('revert', 'config/', '--at', '2h', '--dry-run');
-  assertEnds(compacted, 1, /the store no longer knows the keys of that time/);
+  assertEnds(compacted, 1, /the store no longer has complete history for that time/);
 });
 
 test('revert restores changed and deleted keys that only the archive knows', async (t) => {
@@ -226,8 +226,8 @@ test('revert --partial leaves the keys whose earlier value is unknown', async (t
   const { stderr } = await run(...words, '--partial');
   assert.equal(
     stderr,
-    `lockstep: the history of lost starts at revision ${revision + 1}, so it stays as it is
-lockstep: keys that were deleted since may be missing
+    `lockstep: the history of lost starts at revision ${revision + 1}, so it is left unchanged
+lockstep: keys deleted since then may be missing
 `,
   );
   assertPrints(await run('get', '', '--prefix'), 'known\nold\nlost\nnew\n');
@@ -249,8 +249,8 @@ test('history and revert say what a store without an archive lacks', async (t) =
     return run('revert', 'a', '--dry-run', ...words);
   };
   assertPrints(await revert('--rev', '3'), '~ a\n    - 4\n    + 2\n1 key to change\n');
-  assertEnds(await revert('--rev', '2'), 1, /compacted; the oldest revision that is left is 3$/m);
-  assertEnds(await revert('--at', '1h'), 1, /does not know the times of writes: it is an etcd/);
+  assertEnds(await revert('--rev', '2'), 1, /compacted; the oldest available revision is 3$/m);
+  assertEnds(await revert('--at', '1h'), 1, /does not record write times: it is an etcd/);
 });
 
 test('revert does not delete a registration whose history is compacted', async (t) => {

@@ -44,7 +44,7 @@ test('import checks the whole change before it writes, also in a dry run', async
   const typo = file('typo.json', JSON.stringify({ ...values, z: '1' }));
   for (const mode of ['--dry-run', '--check', '--yes']) {
     const { exitCode, stderr } = await run('import', typo, 'app/', mode);
-    assert.match(stderr, /the schema of app\/ is violated: app\/z must be integer, not string/);
+    assert.match(stderr, /schema validation failed for app\/: app\/z must be integer, not string/);
     assert.equal(exitCode, 1);
   }
   assert.equal(member.store.revision, revision);

@@ -146,11 +146,11 @@ describe('semaphore, inspect semaphore and inspect rwlock', () => {
     await at('semaphore', 'resize', name, '2');
     await refused(
       ['--limit', '3'],
-      /the limit of "sem-\d+" is declared as 3 here, but others declare 2; .*\n {2}omit --limit/,
+      /declares a limit of 3 for the semaphore "sem-\d+", but other clients declare 2; .*\n {2}omit --limit/,
     );
     await refused(
       ['--weight', '3'],
-      /a permit of weight 3 can never be granted: the limit of "sem-\d+" is 2/,
+      /a permit of weight 3 can never be granted: the semaphore "sem-\d+" has a limit of 2/,
     );
     assert.equal((await inspectSemaphore(member.client, name)).waiting.length, 0);
   });

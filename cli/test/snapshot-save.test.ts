@@ -121,7 +121,7 @@ test('snapshot save starts again if the transfer breaks off', async (t) => {
   const file = join(directory(t), 'backup.snap');
   const endpoint = `127.0.0.1:${proxy.address().port}`;
   const { exitCode, stderr } = await lockstep(['snapshot', 'save', file, '--endpoints', endpoint]);
-  assert.match(stderr, /broke off after 0 bytes .*; retrying\n$/);
+  assert.match(stderr, /was interrupted after 0 bytes .*; retrying\n$/);
   assert.equal(exitCode, 0);
   assert.deepEqual(new Uint8Array(readFileSync(file)), await backupOf(store));
 });

@@ -122,7 +122,7 @@ test('snapshot schedule frees a full disk first, but keeps the newest intact bac
   truncateSync(join(into, old[1]), 2 * bavail * bsize);
   store.snapshots.parts = [whole.subarray(0, -1)];
   const { stderr } = await lockstep([...schedule, '--once', '--keep', '1']);
-  assert.match(stderr, /deleted 1 old backup to make space.*not a complete snapshot/s);
+  assert.match(stderr, /deleted 1 old backup to make space.*not a valid snapshot/s);
   assert.deepEqual(readdirSync(into).sort(), [old[0], ...others]);
 });
 

@@ -217,7 +217,7 @@ test('watch says why it does not continue at a member of another cluster', async
   running.member.clusterId = '78';
   running.member.cut();
   await running.said(
-    /still not connected \(.*it belongs to cluster 78, but this client to cluster 77/,
+    /still not connected \(.*the member belongs to cluster 78, but this client expects cluster 77/,
   );
   assert.match(running.output(), /^lockstep: connection lost /);
 });

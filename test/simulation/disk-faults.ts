@@ -59,7 +59,7 @@ export class DiskFaults {
     this.#cluster.log(`a bit is flipped in ${name} of ${host.name} at offset ${offset}`);
     this.#coverage.reach(name.startsWith('wal-') ? 'log damaged' : 'snapshot damaged');
     // A member verifies its disk only at the start, so later lives cannot fail because of this bit.
-    host.mayFail.push({ why: /is damaged at offset|has no snapshot/, untilLife: host.life + 1 });
+    host.mayFail.push({ why: /is corrupt at offset|does not contain a snapshot/, untilLife: host.life + 1 });
     host.failed = () => this.#lost(host, 'member refused its damaged disk');
   }
 
@@ -81,7 +81,7 @@ export class DiskFaults {
     this.#cluster.loseDisk(host);
     this.#coverage.reach('disk lost');
     host.mayFail.push({
-      why: /belongs to another data directory/,
+      why: /is bound to a different data directory/,
       untilLife: Number.POSITIVE_INFINITY,
     });
     host.failed = () => this.#lost(host, 'member with an empty disk refused');

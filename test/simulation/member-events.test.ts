@@ -198,7 +198,7 @@ test('the first member of a new cluster reports the missing ones after seconds, 
   assert.equal(missing.length, 3);
   for (const { fields } of missing) {
     for (const { name, address } of others) {
-      assert.match(String(fields.reason), new RegExp(`no link to ${name} at ${address}: [^;]+;`));
+      assert.match(String(fields.reason), new RegExp(`not connected to ${name} at ${address}: [^;]+;`));
     }
     assert.match(String(fields.reason), /1 of 3 voters are connected; this member has no data/);
   }
@@ -220,7 +220,7 @@ test('a leader that loses the majority reports it', () => {
   for (const host of stage.cluster.hosts) if (host !== leader) stage.cluster.crash(host);
   stage.pass(10_000);
   const { reason } = stage.only('no_leader', leader);
-  assert.match(String(reason), /1 of 3 voters are connected; a leader needs 2$/);
+  assert.match(String(reason), /1 of 3 voters are connected; electing a leader requires 2$/);
 });
 
 test('a stopping member reports no events about its peers', () => {
@@ -410,7 +410,7 @@ test('a member that returns with an empty disk is refused, and both members repo
   );
   assert.equal(refusals.length, 1);
   assert.equal(refusals[0]?.fields.peer, follower.name);
-  assert.match(String(refusals[0]?.fields.reason), /another data directory/);
+  assert.match(String(refusals[0]?.fields.reason), /a different data directory/);
   assert.ok(names(events, follower).includes('refused'));
 });
 
@@ -426,7 +426,7 @@ test('a clock that is far ahead is reported, and dates no write', (t) => {
   assert.equal(stage.only('clock_differs', leader).of, follower.name);
   assert.match(
     `${leader.member?.problems()}`,
-    new RegExp(`clock of ${follower.name} is 400 days ahead`),
+    new RegExp(`clock on ${follower.name} is 400 days ahead`),
   );
   for (const key of ['at once', 'later']) {
     const writtenAt = leader.member?.machine.store.get(key)?.writtenAt;
@@ -453,7 +453,7 @@ test('a time selects no revision after all clocks were far ahead', async (t) => 
     time,
   });
   stage.pass(1_000);
-  await assert.rejects(reading, /dated 400 days ahead of the clocks/);
+  await assert.rejects(reading, /has a timestamp 400 days in the future/);
 });
 
 test('the tests in this file cover every member event', () => {

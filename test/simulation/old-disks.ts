@@ -373,7 +373,7 @@ class Scene {
     assert(old !== undefined, `${name} is still a member`);
     const { alarms } = await cluster.advanceUntil(new Maintenance(this.#client).alarms());
     const isAlarmed = alarms.some(({ memberId }) => memberId === old.memberId);
-    assert(isAlarmed || !reason.includes('contradicts'), `no alarm was raised for ${name}`);
+    assert(isAlarmed || !reason.includes('conflicts with'), `no alarm was raised for ${name}`);
     const replaced = members.replace(old.memberId, cluster.peerAddress(name));
     if (await this.#succeeds(replaced)) cluster.join(name);
   }

@@ -88,8 +88,8 @@ describe('three members that are upgraded one by one under load', () => {
     stage.work(2_000);
     assert.equal(returns.member, undefined, 'the old build did not start');
     const sentence = stage.failureOf(returns);
-    assert.match(sentence, /the cluster is at version 2, and this build works with version 1 only/);
-    assert.match(sentence, /start the member with a build as new as the other members have/);
+    assert.match(sentence, /the cluster is at version 2, but this build supports only version 1/);
+    assert.match(sentence, /Run the same build as the other members or a newer one/);
     returns.build = newer;
     cluster.start(returns);
     stage.work(1_000);
@@ -177,7 +177,7 @@ describe('a member that does not support the cluster version', () => {
     assert.deepEqual(reached, [], 'the learner must not receive a snapshot');
     assert.match(
       stage.failureOf(joiner),
-      /the cluster is at version 2, and the build of d works with version 1 only/,
+      /the cluster is at version 2, but the build running on d supports only version 1/,
     );
     stage.restart(joiner, newer);
     stage.work(3_000);
@@ -205,7 +205,7 @@ describe('a member that does not support the cluster version', () => {
     stage.pass(500);
     const [answer] = answers;
     assert.ok(answer?.type === 'refusal' && answer.kind === 'protocol');
-    assert.match(answer.sentence, /at version 2, and the build of . works with version 1 only/);
+    assert.match(answer.sentence, /at version 2, but the build running on . supports only version 1/);
     link.close();
     cluster.start(second);
     stage.work(2_000);
@@ -232,7 +232,7 @@ describe('a member that does not support the cluster version', () => {
     first.build = older;
     cluster.start(first);
     stage.pass(2_000);
-    assert.match(stage.failureOf(first), /cluster is at version 2, and the build of . works with/);
+    assert.match(stage.failureOf(first), /cluster is at version 2, but the build running on . supports only/);
     stage.restart(first, newer);
     stage.work(3_000);
     assert.deepEqual(stage.versions, [2, 2, 2]);
@@ -261,7 +261,7 @@ describe('a member that does not support the cluster version', () => {
     cluster.network.heal();
     cluster.start(first);
     stage.pass(1_000);
-    assert.match(stage.failureOf(first), /cluster is at version 2, and this build works with/);
+    assert.match(stage.failureOf(first), /cluster is at version 2, but this build supports only/);
     assert.equal(first.member, undefined, 'the member must stop without applying the entry');
     cluster.resume(other);
     stage.restart(first, newer);
@@ -282,7 +282,7 @@ describe('a member that does not support the cluster version', () => {
     stage.restart(first, older);
     stage.pass(100);
     assert.equal(first.member, undefined);
-    assert.match(stage.failureOf(first), /cluster is at version 2, and this build works with/);
+    assert.match(stage.failureOf(first), /cluster is at version 2, but this build supports only/);
   });
 
   test('does not start, or waits to join, if it no longer supports an old cluster version', () => {
@@ -293,8 +293,8 @@ describe('a member that does not support the cluster version', () => {
     stage.work(500);
     assert.equal(first.member, undefined);
     const sentence = stage.failureOf(first);
-    assert.match(sentence, /at version 1, and this build works with versions 2 to 3 only/);
-    assert.match(sentence, /upgrade every member to a build that works with both 1 and 2 first/);
+    assert.match(sentence, /at version 1, but this build supports only versions 2 to 3/);
+    assert.match(sentence, /First upgrade every member to a build that supports both 1 and 2/);
     first.build = older;
     cluster.start(first);
     const joiner = cluster.host('d');
@@ -304,7 +304,7 @@ describe('a member that does not support the cluster version', () => {
     cluster.start(joiner);
     stage.work(3_000);
     assert.equal(joiner.member?.appliedIndex, 0);
-    assert.match(problemsOn(joiner), /at version 1, and the build of d works/);
+    assert.match(problemsOn(joiner), /at version 1, but the build running on d supports only/);
     assert.deepEqual(stage.versions.slice(0, 3), [1, 1, 1], 'the other members keep working');
     // Follow the advice in the error.
     for (const host of cluster.hosts) stage.restart(host, newer);
@@ -333,7 +333,7 @@ describe('a member that does not support the cluster version', () => {
     assert.equal(cluster.leader, undefined);
     assert.deepEqual([...checks.failures], []);
     const problems = problemsOn(cluster.host('a'));
-    assert.match(problems, /lowest cluster version of its builds, which is 2 for c and 1 for a/);
+    assert.match(problems, /lowest cluster version that its builds support, but that is 2 for c and 1 for a/);
   });
 });
 

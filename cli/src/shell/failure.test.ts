@@ -15,7 +15,7 @@ const at = { endpoints: ['127.0.0.1:2379'] };
 
 test('describeFailure returns the endpoint, a next step and the cause if no member answers', () => {
   const error = new UnavailableError(
-    'no member answers within 9 ms (127.0.0.1:2379: connection refused)',
+    'no member responded within 9 ms (127.0.0.1:2379: connection refused)',
   );
   assert.deepEqual(describeFailure(error, at), {
     message:

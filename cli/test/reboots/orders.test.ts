@@ -237,7 +237,7 @@ describe('orders and history', () => {
       ['fleet', 'set', '--time-zone', 'bst'],
     ]) {
       const { exitCode, stderr } = await member.at('reboot', ...words);
-      assert.match(stderr, /is taken for Asia\/Dhaka; .* Europe\/London/);
+      assert.match(stderr, /is interpreted as Asia\/Dhaka; .* Europe\/London/);
       assert.equal(exitCode, 1);
     }
     await member.at('put', 'reboot/groups/uk', '{"limit":{"count":1},"timeZone":"BST"}');

@@ -65,11 +65,11 @@ export const membersBadUse: Readonly<Record<string, readonly BadUse[]>> = {
   'member recover': [
     ['', "required option '--data-dir <directory>' not specified"],
     ['--data-dir a b', 'recover takes no arguments'],
-    ['--data-dir /no/such/directory', /the directory .* does not exist: .* with --data-dir/],
+    ['--data-dir /no/such/directory', /the directory .* does not exist; .* with --data-dir/],
   ],
   'member writes': [
     ['', "required option '--data-dir <directory>' not specified"],
-    ['--data-dir /no/such/directory', /the directory .* does not exist: .* with --data-dir/],
+    ['--data-dir /no/such/directory', /the directory .* does not exist; .* with --data-dir/],
     ['--data-dir . --from x', '--from is "x"; it must be a whole number, 0 or more'],
   ],
   snapshot: [
@@ -90,7 +90,7 @@ export const membersBadUse: Readonly<Record<string, readonly BadUse[]>> = {
   'snapshot status': [
     ['', "missing required argument 'file'"],
     ['a b', 'status takes at most 1 argument; got 2'],
-    ['/no/such/file', /\/no\/such\/file cannot be read/],
+    ['/no/such/file', /cannot read the snapshot \/no\/such\/file/],
   ],
   'snapshot restore': [
     ['', "missing required argument 'file'"],
@@ -112,7 +112,7 @@ export const membersBadUse: Readonly<Record<string, readonly BadUse[]>> = {
     ],
     [
       "--prefix a --to 'a b'",
-      /the endpoint "a b" is not a valid address: write host:port, for example/,
+      /the endpoint "a b" is not a valid address; use host:port, for example/,
     ],
     ['--prefix a --from a:1 b', 'migrate takes no arguments'],
     [

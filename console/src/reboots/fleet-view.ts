@@ -45,7 +45,7 @@ export function fleetPanel(console: Console, fleet: FleetBoard): TemplateResult 
             ? beginning()
             : board(console, fleet, picture)
           : fault === undefined
-            ? html`<p class="quiet" role="status">Reading…</p>`
+            ? html`<p class="quiet" role="status">Loading…</p>`
             : nothing
       }
     </section>

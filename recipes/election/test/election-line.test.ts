@@ -318,7 +318,7 @@ const badOptions: readonly (readonly [string, object, RegExp])[] = [
   ['a', { priority: 1.5 }, /priority is 1.5; it must be an integer/],
   ['a', { priority: '3' }, /priority is "3"; it must be an integer/],
   ['a', { identity: 7 }, /identity is 7; it must be a string/],
-  ['a', { metadata: { pid: 7 } }, /metadata is .*; it must be an object of strings/],
+  ['a', { metadata: { pid: 7 } }, /metadata is .*; it must be an object with string values/],
   ['a', { ttl: 0 }, /ttl is 0/],
   ['a', { handoverDelayMs: -1 }, /handoverDelayMs is -1/],
   ['a', { replaceOwn: true }, /replaceOwn requires an identity/],
@@ -339,7 +339,7 @@ test('campaign refuses invalid options and concurrent calls, and leaves no candi
   const bad: readonly (readonly [object, RegExp])[] = [
     [
       { ttl: 5, marginMs: 5_000 },
-      /marginMs is 5000; it must be 0 or more and less than the 5000 ms/,
+      /marginMs is 5000; it must be at least 0 and less than the lease TTL of 5000 ms/,
     ],
     [{ codec: codecs.json() }, /codec option requires the value option/],
     [{ value: 5 }, /expected a string but got number; set the codec option/],
@@ -349,7 +349,7 @@ test('campaign refuses invalid options and concurrent calls, and leaves no candi
     await assert.rejects(new Election(client, 'boss', options).campaign(), fault);
   }
   const election = new Election(client, 'boss');
-  await assert.rejects(election.campaign({ timeoutMs: 0 }), /timeoutMs is 0; .* above 0/);
+  await assert.rejects(election.campaign({ timeoutMs: 0 }), /timeoutMs is 0; .* positive number/);
   const term = await election.campaign();
   await assert.rejects(election.campaign(), /already the leader of the election .*; resign first/);
   await term.resign();

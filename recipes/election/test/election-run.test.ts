@@ -438,7 +438,7 @@ test('an unknown option causes a warning', async (t) => {
   assert.deepEqual(warnings, [
     'election.campaign() has no option "timeout"; did you mean timeoutMs?',
     'election.run() has no option "restarts"; did you mean restart?',
-    'new PeriodicJob() has no option "timeZone"; it has ttl, marginMs, handoverDelayMs, releaseOnDeath, keepAlive, identity, metadata, replaceOwn, priority, task, maxMs, retries, retryDelayMs, everyMs, missed',
+    'new PeriodicJob() has no option "timeZone"; valid options are ttl, marginMs, handoverDelayMs, releaseOnDeath, keepAlive, identity, metadata, replaceOwn, priority, task, maxMs, retries, retryDelayMs, everyMs, missed',
     'new Election() has no option "identify"; did you mean identity?',
   ]);
 });
@@ -483,7 +483,7 @@ test('a session in the place of the client is refused, and a text in the place o
   assert.throws(() => new Election('boss' as never, 'boss'), /must be a Client$/);
   await (await new Election(client, 'boss').campaign('text' as never)).resign();
   assert.deepEqual(warnings, [
-    'election.campaign() ignores a string in the place of its options; pass an object with signal, timeoutMs, onQueued',
+    'election.campaign() expected an options object and ignored the string it received; valid options are signal, timeoutMs, onQueued',
   ]);
 });
 

@@ -245,7 +245,7 @@ test('a misleading abbreviation of a time zone gets a warning that names the zon
     new PeriodicJob(client, 'job', { cron: '@daily', timeZone, task: nothing });
   assert.match(
     warnings.join('\n'),
-    /^job "job": the time zone BST is taken for Asia\/Dhaka[^\n]*$/,
+    /^job "job": the time zone BST is interpreted as Asia\/Dhaka[^\n]*$/,
   );
 });
 

@@ -55,7 +55,7 @@ test('a lock that was made with a client waits for as long as its time limit dur
     /"a" could not be acquired within 3000 ms: no member is responding \(a.test:2379: connection refused\)/,
   );
   const unlimited = new Mutex(client, 'b').acquire();
-  await assert.rejects(cluster.advanceUntil(unlimited), /no response|no member answers/);
+  await assert.rejects(cluster.advanceUntil(unlimited), /no response|no member responded/);
   await cluster.advance(12_000);
   cluster.restart('a');
   const lock = await cluster.advanceUntil(waiting);

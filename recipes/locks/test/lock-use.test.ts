@@ -206,8 +206,8 @@ test('the constructors of locks refuse invalid options', async (t) => {
   // Callers without type checks can pass these.
   const made = (options: unknown) => () => new Mutex(session, 'a', options as object);
   assert.throws(made({ identity: 5 }), /identity is 5; it must be a string/);
-  assert.throws(made({ metadata: 'abc' }), /metadata is .*; it must be an object of strings/);
-  assert.throws(made({ metadata: { pid: 7 } }), /metadata is .*; it must be an object of strings/);
+  assert.throws(made({ metadata: 'abc' }), /metadata is .*; it must be an object with string values/);
+  assert.throws(made({ metadata: { pid: 7 } }), /metadata is .*; it must be an object with string values/);
   assert.throws(
     () => new Semaphore(session, 'a', { onMismatch: 'ignore' as 'adopt' }),
     /onMismatch is "ignore"; it must be 'error' or 'adopt'/,
@@ -240,8 +240,8 @@ test('an unknown option causes one warning', async (t) => {
   new Mutex(session, 'a', { ttl: 20 } as object);
   assert.deepEqual(warnings, [
     'acquire() has no option "timeout"; did you mean timeoutMs?',
-    'acquire() has no option "weight"; it has signal, timeoutMs, onQueued',
-    'tryAcquire() has no option "timeoutMs"; it has signal, weight',
+    'acquire() has no option "weight"; valid options are signal, timeoutMs, onQueued',
+    'tryAcquire() has no option "timeoutMs"; valid options are signal, weight',
     'ttl is ignored for a lock created from a session; pass it to Session.open() instead',
   ]);
 });

@@ -272,7 +272,7 @@ test('a mutex refuses invalid names and closed sessions', async (t) => {
   }
   await assert.rejects(
     new Mutex(session, 'a').acquire({ timeoutMs: 0 }),
-    /timeoutMs is 0; .* above 0/,
+    /timeoutMs is 0; .* positive number/,
   );
   await session.close();
   await assert.rejects(new Mutex(session, 'a').acquire(), ClosedError);

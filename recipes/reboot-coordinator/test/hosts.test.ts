@@ -642,7 +642,7 @@ test('an agent refuses texts that would make its record unreadable', async (t) =
   const options = { id: 'a', group: 'web', host: machine };
   assert.throws(
     () => new Agent(fleet.client, { ...options, zone: '' }),
-    /zone is ""; it must be a string that is not empty/,
+    /zone is ""; it must be a non-empty string/,
   );
   const bootless = {
     ...options,

@@ -165,7 +165,7 @@ test('wait() rejects at its timeout, when its signal aborts, and when the client
   await cluster.advance(10);
   giveUp.abort(reason);
   await aborted;
-  await assert.rejects(barrier.wait({ timeoutMs: 0 }), /timeoutMs is 0; .* above 0/);
+  await assert.rejects(barrier.wait({ timeoutMs: 0 }), /timeoutMs is 0; .* positive number/);
   const closed = assert.rejects(barrier.wait(), ClosedError);
   await cluster.advance(10);
   await client.close();

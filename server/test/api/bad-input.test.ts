@@ -80,7 +80,7 @@ test('[W-4] a batch of 65 requests is refused as a whole', async (t) => {
   client.send(Array(65).fill(put));
   const { error } = await client.answer(null);
   assert.equal(error?.data.code, 'invalid_request');
-  assert.match(error?.message ?? '', /65 requests.*at most 64/);
+  assert.match(error?.message ?? '', /65 requests.*the limit is 64/);
   await client.roundTrip();
   assert.equal(open.store.revision, 1);
 });

@@ -103,7 +103,7 @@ throughEveryApi((scenario) => {
     for (let others = 2; others <= limits.onceClientsMax; others++) {
       await open.store.run('client.register', {});
     }
-    const expired = ['client_expired', 'the client id is unknown or has expired'] as const;
+    const expired = ['client_expired', 'the client ID is unknown or has expired'] as const;
     await refuses(api, 'kv.put', put(idle, 1), expired);
     await refuses(api, 'kv.put', put(idle, 2), expired);
     await call('kv.put', put(active, 2));

@@ -109,7 +109,7 @@ throughEveryApi((scenario) => {
       await refuses(api, 'kv.put', put(1, 0), ['reply_evicted', 'the request was already applied']);
       assert.equal((await call('kv.range', { key: 'a' })).kvs[0].version, 3);
       open.store.forget(clientId);
-      await refuses(api, 'kv.put', put(4, 0), ['client_expired', 'the client id is unknown']);
+      await refuses(api, 'kv.put', put(4, 0), ['client_expired', 'the client ID is unknown']);
     },
   );
 

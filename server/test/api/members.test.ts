@@ -68,11 +68,11 @@ throughEveryApi((scenario) => {
     }
     await refuses(api, 'cluster.memberAdd', {}, [
       'invalid_params',
-      'params.peerAddress is missing: cluster.memberAdd needs host:port',
+      'params.peerAddress is missing: cluster.memberAdd requires a host:port address',
     ]);
     await refuses(api, 'cluster.memberAdd', { peerAddress: 7 }, [
       'invalid_params',
-      'params.peerAddress must be host:port',
+      'params.peerAddress must be a host:port address',
     ]);
   });
 });

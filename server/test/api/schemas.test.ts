@@ -54,8 +54,8 @@ test('[W-69] puts, deletes and transactions that would violate a schema change n
     client.put('app/db/prot', '1'),
     violation(/prot is not allowed \(did you mean port/),
   );
-  await assert.rejects(client.put('app/db', '1'), violation(/both a value and a folder/));
-  await assert.rejects(client.put('app/db/host', Uint8Array.of(255)), violation(/not UTF-8/));
+  await assert.rejects(client.put('app/db', '1'), violation(/same name for a value and a folder/));
+  await assert.rejects(client.put('app/db/host', Uint8Array.of(255)), violation(/not valid UTF-8/));
   await assert.rejects(
     client.put(`app/${'a/'.repeat(30_000)}`, ''),
     violation(/nested too deeply/),
@@ -101,7 +101,7 @@ test('a schema must be valid and match the present keys, and ends with its key',
   await refused(schemaKey, '{"required": ["name"]}', /app\/name is missing/);
   await refused(schemaKey, '{"type": "intger"}', /invalid: #\/type must be one of/);
   await refused(schemaKey, '{"requried": []}', /did you mean "required"/);
-  await refused(schemaKey, '{\n"type" "object"}', /line 2: this is not JSON/);
+  await refused(schemaKey, '{\n"type" "object"}', /line 2: invalid JSON/);
   await refused(schemaKey, '{"$ref": "other.json"}', /can't resolve reference/);
   await refused(schemaKey, `{"title": "${'x'.repeat(70_000)}"}`, /the limit is 65536/);
   await refused('.lockstep-schema/app', '{}', /a prefix that ends with "\/"/);
@@ -124,7 +124,7 @@ test('numbers and formats count as the standard says', async (t) => {
   await client.put('app/price', '19.99');
   await assert.rejects(client.put('app/price', '19.991'), violation(/multiple of 0.01/));
   await assert.rejects(client.put('app/n', '1e999'), violation(/app\/n must be <= 5/));
-  await assert.rejects(client.put('app/.lockstep-document', 'x'), violation(/not the description/));
+  await assert.rejects(client.put('app/.lockstep-document', 'x'), violation(/not contain valid document metadata/));
 });
 
 test('after the end of a lease has left a document invalid, writes pass that make it no worse', async (t) => {

@@ -64,7 +64,7 @@ test('[W-56] the client reports an incomplete snapshot', async (t) => {
       for await (const piece of snapshot) taken.push(piece);
     },
     (error: unknown) =>
-      error instanceof UnavailableError && /broke off after \d+ bytes/.test(error.message),
+      error instanceof UnavailableError && /was interrupted after \d+ bytes/.test(error.message),
   );
   assert.deepEqual(apis.internalErrors, []);
 });
@@ -86,7 +86,7 @@ test('the client takes a snapshot from any endpoint and reports refusals', async
   assert.equal(await textOf(undefined, { serializable: true }), 'onetwothree');
   const aborted = AbortSignal.abort(new Error('given up'));
   await assert.rejects(textOf(undefined, { signal: aborted }), /given up/);
-  await assert.rejects(textOf('127.0.0.1:1'), /no snapshot from 127\.0\.0\.1:1 \(.+\)/);
+  await assert.rejects(textOf('127.0.0.1:1'), /cannot download a snapshot from 127\.0\.0\.1:1 \(.+\)/);
 });
 
 test('a reader that stops early closes the snapshot', async (t) => {

@@ -116,7 +116,7 @@ test('every API refuses a client without a certificate', async (t) => {
   await failure(https2(port, { ':path': '/version' }, tls));
   const client = new Client({ endpoints: `127.0.0.1:${port}`, tls, callTimeoutMs: 500 });
   await failedAttempt(client);
-  assert.match(await failure(client.get('a')), /it requires a client certificate/);
+  assert.match(await failure(client.get('a')), /the server requires a client certificate/);
   await client.close();
   assert.ok(refused.length >= 3);
   for (const reason of refused)
@@ -317,18 +317,18 @@ test('the client refuses a member with an unknown CA, an expired certificate or 
     return reason;
   };
   const at = `127.0.0.1:${scene.port}`;
-  assert.match(await said(at), /not signed by a trusted authority/);
+  assert.match(await said(at), /not signed by a trusted CA/);
   const { ca } = scene.authority;
-  assert.match(await said(at, { ca, serverName: 'other' }), /is for another name.*localhost/);
+  assert.match(await said(at, { ca, serverName: 'other' }), /is not valid for other; it covers .*localhost/);
   scene.authority.issue('server', { hosts: ['a.example'] });
-  assert.match(await said(at, { ca }), /it has DNS:a\.example, but not 127\.0\.0\.1/);
+  assert.match(await said(at, { ca }), /not valid for 127\.0\.0\.1; it covers DNS:a\.example/);
   scene.authority.issue('server', { validFrom: inDays(-9), validTo: inDays(-1) });
   // The member took the certificate while it was valid.
   const then = inDays(-2).getTime();
   const earlier = t.mock.method(Date, 'now', () => then);
   await said(at, { ca });
   earlier.mock.restore();
-  assert.match(await said(at, { ca }), /its certificate has expired/);
+  assert.match(await said(at, { ca }), /the server certificate has expired/);
 });
 
 test('TLS 1.1 is refused, and TLS 1.2 if the minimum is 1.3', async (t) => {
@@ -358,7 +358,7 @@ test('a plaintext request to a TLS port gets an HTTP error that explains the pro
   await failedAttempt(client);
   assert.match(
     await failure(client.get('a')),
-    /it refused the connection: this port requires TLS; use https/,
+    /the member rejected the connection: this port requires TLS; use https/,
   );
   await client.close();
 });
@@ -379,7 +379,7 @@ test('a TLS client reports that a port does not use TLS', async (t) => {
   const { apis } = await openApis(t);
   const client = new Client({ endpoints: `https://${apis.address}`, callTimeoutMs: 300 });
   await failedAttempt(client);
-  assert.match(await failure(client.get('a')), /it does not use TLS: write http/);
+  assert.match(await failure(client.get('a')), /the server does not use TLS: connect with http/);
   await client.close();
 });
 

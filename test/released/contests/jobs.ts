@@ -81,7 +81,7 @@ export function testIgnoredRequest(released: Version): void {
     for (const schedule of schedules) {
       const runs: string[] = [];
       const leading = lead(t, cluster, { version: released, schedule, runs });
-      const isExpected = /the leader did not respond; leaders with an earlier version/;
+      const isExpected = /the leader did not respond; older versions of Lockstep/;
       await assert.rejects(runJobNow(client, 'nightly'), isExpected);
       await leading;
       assert.ok(runs.length === 2 || runs.length === 3, runs.join());

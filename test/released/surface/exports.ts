@@ -45,6 +45,8 @@ function factsOf(
 const mayChange = [
   // etcd's flags are exported in several tables. A flag that gains an effect moves to another table.
   /^(member|word) @lockstep\/server\/etcd-flags .*-/,
+  // The explanations in these tables are prose.
+  /^word @lockstep\/server\/internal\/etcd-flags etcd(Idle|Refused)Flags\./,
   // Placeholders in help texts: `unit:<name>`.
   /^word .*<.+>/,
 ];

@@ -59,7 +59,7 @@ export const membershipBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${raft}/leader.ts`,
-        find: "if (this.#membershipIndex > log.applying)\n      return 'the previous membership change is not applied yet';",
+        find: "if (this.#membershipIndex > log.applying)\n      return 'the previous membership change has not been applied yet';",
         replace: '',
       },
     ],

@@ -118,7 +118,7 @@ class Operator {
     await this.#until('the second store begins', () => stray.member?.raft.role === 'leader');
     network.heal();
     const reports = ({ member }: ServiceHost): boolean =>
-      /second store/.test(member?.problems().join() ?? '');
+      /split brain/.test(member?.problems().join() ?? '');
     await this.#until('all report the second store', () => [stray, ...others].every(reports));
     const restarted = random.pick(others);
     restarted.kill();

@@ -101,7 +101,7 @@ describe('a member with damaged files after kill -9', { concurrency: 3 }, () => 
     for (let at = end; at < end + 700; at++) garbled.bytes[at] = (at * 31) % 251;
     writeFileSync(garbled.file, garbled.bytes);
     assert.equal(await restartAndCount(member), keys);
-    assert.match(member.program.stdout, /truncated \d+ bytes of an unfinished write from wal-/);
+    assert.match(member.program.stdout, /truncated \d+ bytes of an incomplete write from wal-/);
 
     await member.kill();
     const short = writtenSegment(member);
@@ -139,7 +139,7 @@ describe('a member with damaged files after kill -9', { concurrency: 3 }, () => 
 
     flipBit(newest, Math.floor(size / 2));
     assert.equal(await restartAndCount(member), keys);
-    assert.match(member.program.stdout, /snapshot-\S+\.snap.*An older snapshot was used/);
+    assert.match(member.program.stdout, /snapshot-\S+\.snap.*Recovered from an older snapshot/);
 
     await member.kill();
     const last = snapshotsOf(member).at(-1) ?? '';

@@ -61,9 +61,9 @@ async function fullDisk(t: TestContext, flags: readonly string[]): Promise<void>
   const { stderr } = member.program;
   assert.match(
     stderr,
-    /^lockstep: the member stopped: .*(ENOSPC|EFBIG|File too large).*start .*again$/m,
+    /^lockstep: the member stopped: .*(ENOSPC|EFBIG|File too large).*restart the member$/m,
   );
-  assert.match(stderr, /free disk space|check the disk/);
+  assert.match(stderr, /Free up disk space|[Cc]heck the disk/);
   assert.doesNotMatch(stderr, /\n\s+at /);
 
   if (disk.kind === 'a full file system') {
@@ -71,7 +71,7 @@ async function fullDisk(t: TestContext, flags: readonly string[]): Promise<void>
     const args = serveArguments({ ...newcomer, initialCluster: `a=${second.peerAddress}` });
     const started = await lockstep(args);
     assert.equal(started.code, 1);
-    assert.match(started.stderr, /ENOSPC.*free (some )?space/);
+    assert.match(started.stderr, /ENOSPC.*[Ff]ree up (some )?space/);
   }
 
   disk.free();

@@ -37,7 +37,7 @@ test('the address of the repository is a web address without a password', () => 
     assert.equal(repositoryUrl(remote), repository, remote);
   }
   for (const remote of ['', '/srv/lockstep', 'file:///srv/lockstep', 'https://git.example']) {
-    assert.throws(() => repositoryUrl(remote), /it must be the https:\/\/ or ssh address/, remote);
+    assert.throws(() => repositoryUrl(remote), /it must be an HTTPS or SSH repository URL/, remote);
   }
 });
 
@@ -62,7 +62,7 @@ test('the build of the executable asks for an official Node instead of one that 
   const script = fileURLToPath(new URL('../../../packaging/executable.js', import.meta.url));
   await assert.rejects(run(process.execPath, [script, '--node', node]), {
     code: 1,
-    stderr: `${node} cannot become a single executable; unpack an official build of the newest LTS version from https://nodejs.org/dist/, and name its bin/node with --node PATH\n`,
+    stderr: `${node} cannot be used to build a single executable; unpack an official build of the newest LTS version from https://nodejs.org/dist/, and pass the path of its bin/node to --node\n`,
   });
 });
 
@@ -82,13 +82,13 @@ test('the bill of materials has Node and the libraries of all bundles, and none 
 
 test('a release with a wrong option or without a tool is refused before it deletes the build', async () => {
   for (const [words, message] of [
-    [[], /^dpkg-deb is missing; .* npm run release -- --without deb\n$/],
+    [[], /^dpkg-deb is not installed; .* npm run release -- --without deb\n$/],
     [['--without', 'npm'], /^--without is "npm"; it must be deb or rpm\n$/],
     [
       [...neither, '--node', '/dev/null'],
-      /^--node is "\/dev\/null", which does not run as Node\n$/,
+      /^--node is "\/dev\/null", which is not a working Node executable\n$/,
     ],
-    [[...neither, '--node', nodeOf('24.1.0', 'libnode.so')], /cannot become a single executable/],
+    [[...neither, '--node', nodeOf('24.1.0', 'libnode.so')], /cannot be used to build a single executable/],
     [[...neither, '--repository', 'here'], /^--repository is "here"/],
     [['--upload'], /^Unknown option '--upload'/],
   ] as const) {
@@ -101,11 +101,11 @@ test('a Node is maintained until its end of life, and one without a known end is
   assert.equal(on('2026-04-30', '20.20.2'), undefined);
   assert.equal(
     on('2026-05-01', '20.20.2'),
-    'Node 20.20.2 reached its end of life on 2026-04-30, and gets no security updates',
+    'Node 20.20.2 reached end of life on 2026-04-30 and no longer receives security updates',
   );
   assert.equal(on('2026-12-01', '24.1.0'), undefined);
-  assert.match(on('2026-12-01', '25.1.0') ?? '', /reached its end of life on 2026-06-01/);
-  assert.match(on('2026-12-01', '99.0.0') ?? '', /has no end of life in packaging\//);
+  assert.match(on('2026-12-01', '25.1.0') ?? '', /reached end of life on 2026-06-01/);
+  assert.match(on('2026-12-01', '99.0.0') ?? '', /has no end-of-life date in packaging\//);
 });
 
 test('a release refuses a Node after its end of life, unless it is told to accept it', async () => {
@@ -114,7 +114,7 @@ test('a release refuses a Node after its end of life, unless it is told to accep
     code: 1,
     stdout: '',
     stderr:
-      /^Node 21\.7\.3 reached its end of life on 2024-06-01, .* https:\/\/nodejs\.org\/dist\/.*\n.* -- --unmaintained\n$/,
+      /^Node 21\.7\.3 reached end of life on 2024-06-01 and .* https:\/\/nodejs\.org\/dist\/.*\n.* -- --unmaintained\n$/,
   });
   await assert.rejects(release([...words, '--unmaintained']), {
     stdout: 'npm run clean\n',

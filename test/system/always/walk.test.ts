@@ -140,7 +140,7 @@ describe('the commands of the documentation, with one member', { concurrency: 2 
     const input = 'v'.repeat(limits.requestBytesMax + 1);
     const put = await lockstep(['put', 'large', ...to], { input });
     assert.equal(put.code, 1);
-    assert.match(put.stderr, /^lockstep: .*1572870 bytes; a request may have 1572864/);
+    assert.match(put.stderr, /^lockstep: .*1572870 bytes, but the limit is 1572864/);
     const key = 'k'.repeat(limits.keyBytesMax + 1);
     const keyed = await lockstep(['put', key, 'x', ...to]);
     assert.equal(keyed.code, 1);
@@ -156,6 +156,6 @@ describe('the commands of the documentation, with one member', { concurrency: 2 
     const unused = `127.0.0.1:${await freePortRun(1)}`;
     const get = await lockstep(['get', 'a', '--endpoints', unused, '--timeout', '500ms']);
     assert.equal(get.code, 2);
-    assert.match(get.stderr, /no member answers at .*: start one with "lockstep serve"/);
+    assert.match(get.stderr, /no member is responding at .*: start one with "lockstep serve"/);
   });
 });

@@ -29,7 +29,7 @@ describe('lockstep dev', { concurrency: 2 }, () => {
     await dev.said(/The cluster is up/);
     const endpoints = [0, 2, 4].map((offset) => `127.0.0.1:${base + offset}`);
     assert.match(dev.stdout, new RegExp(`export LOCKSTEP_ENDPOINTS=${endpoints.join(',')}`));
-    const [, dataDir = ''] = await dev.said(/data in (\S+) \(removed at the end\)/);
+    const [, dataDir = ''] = await dev.said(/data in (\S+) \(removed on exit\)/);
     const pids = () =>
       [...dev.stdout.matchAll(/^ {2}([abc]) .* pid (\d+)/gm)].map(([, name, pid]) => ({
         name,
@@ -84,7 +84,7 @@ describe('lockstep dev', { concurrency: 2 }, () => {
       dev.kill('SIGKILL');
       await dev.exited;
     });
-    const [, kill = ''] = await dev.said(/^ {2}(kill .*it stays down)$/m);
+    const [, kill = ''] = await dev.said(/^ {2}(kill .*the member stays down)$/m);
     const to = ['--endpoints', `127.0.0.1:${base}`];
     const put = await lockstep(['put', 'hello', 'world', ...to]);
     assert.deepEqual(put, { code: 0, stdout: 'OK\n', stderr: '' });
@@ -122,7 +122,7 @@ describe('lockstep dev', { concurrency: 2 }, () => {
     assert.equal(code, 1);
     assert.match(
       stderr,
-      new RegExp(`all ports from 127.0.0.1:${base} to 127.0.0.1:${base + 5}\\.`),
+      new RegExp(`every port from 127.0.0.1:${base} to 127.0.0.1:${base + 5}\\.`),
     );
     await assert.rejects(http(`127.0.0.1:${base}`, '/livez'), /ECONNREFUSED/);
   });

@@ -113,9 +113,9 @@ test('a member waits until the DNS answers, and logs the reason', async (t) => {
   const sentences = lines.map(({ event, sentence }) => `${event}: ${sentence}`).join('\n');
   assert.match(
     sentences,
-    /dns_failed: cannot read the DNS records _etcd-server\._tcp\.example\.com yet/,
+    /dns_failed: DNS lookup for _etcd-server\._tcp\.example\.com failed and will be retried/,
   );
-  assert.match(sentences, /dns_answered: the members in the DNS records .* are localhost:/);
+  assert.match(sentences, /dns_answered: discovered members from the SRV records for .*: localhost:/);
 });
 
 test('records that do not fit a member are refused with the name of the record', async (t) => {
@@ -124,11 +124,11 @@ test('records that do not fit a member are refused with the name of the record',
   const own = `localhost:${only.port}`;
   const dns = await useDnsServer(t, {});
   const refusals: [readonly string[] | undefined, RegExp][] = [
-    [undefined, /the DNS has no SRV record _etcd-server\._tcp\.example\.com: create one/],
-    [[], /the DNS has no SRV record _etcd-server\._tcp\.example\.com: create one/],
-    [[own, '.:0'], /_etcd-server\._tcp\.example\.com has no host name or no port/],
-    [['localhost:1'], /no SRV record .* for this member: .* set --peer-advertise/],
-    [[own, 'b:1', 'c:1', 'd:1', 'e:1', 'f:1'], /example\.com names 6 members/],
+    [undefined, /no SRV records found for _etcd-server\._tcp\.example\.com\. Create one/],
+    [[], /no SRV records found for _etcd-server\._tcp\.example\.com\. Create one/],
+    [[own, '.:0'], /_etcd-server\._tcp\.example\.com is missing its host name or port/],
+    [['localhost:1'], /none of the SRV records for .* matches this member: .* set --peer-advertise/],
+    [[own, 'b:1', 'c:1', 'd:1', 'e:1', 'f:1'], /example\.com lists 6 members/],
   ];
   for (const [entries, expected] of refusals) {
     dns.records = entries === undefined ? {} : { [record]: entries };
@@ -140,6 +140,6 @@ test('records that do not fit a member are refused with the name of the record',
   );
   await assert.rejects(
     start({ ...only, initialCluster: `m0=${own}` }),
-    /discoverySrv and initialCluster exclude each other/,
+    /discoverySrv and initialCluster are mutually exclusive/,
   );
 });

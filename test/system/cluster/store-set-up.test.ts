@@ -69,9 +69,9 @@ describe('the set-up of a store', { concurrency: 2 }, () => {
       );
     assert.match(
       String((await b.memberJoin(invitation)).text),
-      /2 voters, and does not survive .*add 1 more host/,
+      /2 voters and cannot tolerate .*add 1 more host/,
     );
-    assert.match(await add(a, c), /3 voters, and survives the loss of 1 host\./);
+    assert.match(await add(a, c), /3 voters and can tolerate the loss of 1 host\./);
     assert.deepEqual(Object.keys(filesOf(b)).sort(), [
       'ca.pem',
       'member-key.pem',
@@ -89,24 +89,24 @@ describe('the set-up of a store', { concurrency: 2 }, () => {
       b.services.get(memberUnit),
     ];
     const before = await state();
-    assert.match(String((await a.memberInit(a.address)).text), /^The member serves.*3 voters/);
+    assert.match(String((await a.memberInit(a.address)).text), /^The member is running.*3 voters/);
     assert.match(await add(a, b), /nothing was changed/);
     assert.match(String((await b.memberJoin(invitation)).text), /nothing was changed/);
     const repeated = (await a.invite(b.address)).invitation;
     assert.equal(decodeInvitation(repeated)?.certificate, undefined);
-    await assertRefused(b, () => b.memberInit(b.address), /has joined a store/);
-    await assertRefused(b, () => b.invite(c.address), /invite on the host where that ran/);
+    await assertRefused(b, () => b.memberInit(b.address), /has already joined a cluster/);
+    await assertRefused(b, () => b.invite(c.address), /invite on the host where you ran init/);
     assert.deepEqual(await state(), before);
 
     const names = (await membersAt(a)).map(({ name }) => name).sort();
     await destroy(b);
     const next = await newHost(t, b.address);
-    await assertRefused(next, () => next.memberJoin(invitation), /has been taken.*repeat/);
+    await assertRefused(next, () => next.memberJoin(invitation), /has already been used.*get a new invitation/);
     await assert.rejects(
       a.invite(`127.0.0.1:${await freePortRun(2)}`),
-      /does not answer.*invite .* to replace it/,
+      /is not responding.*invite .* to replace it/,
     );
-    assert.match(await add(a, next), /3 voters, and survives/);
+    assert.match(await add(a, next), /3 voters and can tolerate/);
     assert.deepEqual((await membersAt(a)).map(({ name }) => name).sort(), names);
     assert.match(
       await asRoot(a, 'get', 'color', '--endpoints', b.address, '--consistency', 's'),
@@ -120,12 +120,12 @@ describe('the set-up of a store', { concurrency: 2 }, () => {
     appendFileSync(a.paths.member, 'log-level: info\n');
     await destroy(a);
     rmSync(a.paths.data, { recursive: true });
-    await assert.rejects(a.memberInit(a.address), /second store.*bring this one back/s);
-    assert.match(await add(a, a), /3 voters, and survives/);
+    await assert.rejects(a.memberInit(a.address), /second store.*rejoin this one/s);
+    assert.match(await add(a, a), /3 voters and can tolerate/);
     assert.match(readFileSync(a.paths.member, 'utf8'), /^log-level: info$/m);
 
     await c.stop(memberUnit);
-    assert.match(await add(a, c), /3 voters, and survives/);
+    assert.match(await add(a, c), /3 voters and can tolerate/);
     assert.equal((await membersAt(a)).length, 3);
   });
 
@@ -139,13 +139,13 @@ describe('the set-up of a store', { concurrency: 2 }, () => {
       'etc/lockstep/admin.env': readFileSync(a.paths.admin, 'utf8').replaceAll(a.root, next.root),
     });
     const restore = (file) => () => next.memberInit(next.address, file);
-    await assertRefused(next, restore(backup), /still answers.*invite/);
+    await assertRefused(next, restore(backup), /is still responding.*invite/);
     await destroy(a);
-    await assertRefused(next, restore(undefined), /if other members run.*init --restore/);
+    await assertRefused(next, restore(undefined), /if other members are running.*init --restore/s);
     await assertRefused(next, restore(a.path('missing.snap')), /missing\.snap/);
     await next.interrupt('chown', restore(backup));
     await restore(backup)();
-    await assertRefused(next, restore(backup), /holds a store/);
+    await assertRefused(next, restore(backup), /already contains data/);
     assert.match(await add(next, b), /2 voters/);
     assert.match(await asRoot(a, 'get', 'color', '--endpoints', b.address), /blue/);
   });
@@ -154,12 +154,12 @@ describe('the set-up of a store', { concurrency: 2 }, () => {
     const [a, b] = [await firstHost(t), await newHost(t)];
     const env = variablesIn(readFileSync(a.paths.admin, 'utf8'));
     await lockstep(['user', 'passwd', 'root'], { env, input: 'another\n' });
-    await assert.rejects(a.invite(b.address), /refuses the login.*admin\.env/);
-    await assert.rejects(a.memberInit(a.address), /refuses the login.*admin\.env/);
+    await assert.rejects(a.invite(b.address), /rejected the credentials.*admin\.env/);
+    await assert.rejects(a.memberInit(a.address), /rejected the credentials.*admin\.env/);
     const login = { LOCKSTEP_USER: 'root', LOCKSTEP_PASSWORD: 'another' };
     assert.ok(decodeInvitation((await a.invite(b.address, login)).invitation), 'no invitation');
     await lockstep(['auth', 'disable'], { env: { ...env, ...login } });
-    await assert.rejects(a.memberInit(a.address), /asks for no password/);
+    await assert.rejects(a.memberInit(a.address), /authentication is disabled/);
   });
 
   test('a host moves to another address, once its member is removed', async (t) => {
@@ -168,11 +168,11 @@ describe('the set-up of a store', { concurrency: 2 }, () => {
     const moved = async () => c.memberJoin((await a.invite(address)).invitation);
     const { address } = await newHost(t);
     const advice = await moved().then(String, ({ message }) => message);
-    const [, id] = /at another address.*"lockstep member remove (\d+)"/.exec(advice) ?? [];
+    const [, id] = /at a different address.*"lockstep member remove (\d+)"/.exec(advice) ?? [];
     assert.ok(id !== undefined, advice);
     await c.stop(memberUnit);
     await asRoot(a, 'member', 'remove', id);
-    assert.match(String((await moved()).text), /3 voters, and survives/);
+    assert.match(String((await moved()).text), /3 voters and can tolerate/);
     const addresses = (await membersAt(a)).map(({ clientAddress }) => clientAddress);
     assert.deepEqual(addresses.sort(), [a.address, b.address, address].sort());
     const peerOf = (host) => parseMemberAddress(host.address, 'the address').peer;
@@ -184,36 +184,36 @@ describe('the set-up of a store', { concurrency: 2 }, () => {
 
   test('a slip gets the next step, changes nothing on its host, and costs no quorum', async (t) => {
     const [a, b, other] = [await firstHost(t), await newHost(t), await firstHost(t)];
-    await assertRefused(a, () => a.invite('https://b'), /use an IP address or a name/);
+    await assertRefused(a, () => a.invite('https://b'), /must be the host's IP address or hostname/);
     const wrong = (await a.invite(`127.0.0.1:${await freePortRun(2)}`)).invitation;
     await asRoot(a, 'put', 'works', 'without the invited host');
     const { invitation, notes } = await a.invite(b.address);
-    assert.match(String(notes), /withdrew the unused place/);
+    assert.match(String(notes), /revoked the unused invitation/);
     const decoded = decodeInvitation(invitation) ?? assert.fail('no invitation');
     const slips: [string, RegExp][] = [
-      [wrong, /has ended.*repeat "lockstep member invite ADDRESS"/],
+      [wrong, /was revoked or replaced.*get a new invitation with "lockstep member invite ADDRESS"/],
       [
         encodeInvitation({ ...decoded, address: '192.0.2.1:2379' }),
-        /is for 192.0.2.1, which is not an address of this host/,
+        /is for 192.0.2.1, which is not one of this host's addresses/,
       ],
-      [invitation.slice(0, -9), /cut or damaged/],
-      ['', /no invitation has arrived/],
+      [invitation.slice(0, -9), /truncated or corrupt/],
+      ['', /no invitation was provided/],
     ];
     for (const [text, message] of slips) await assertRefused(b, () => b.memberJoin(text), message);
     await assertRefused(
       other,
       () => other.memberJoin(invitation),
-      /has another store.*move these away/,
+      /has files from another cluster.*move these aside/,
     );
     const squatter = createServer().listen(Number(b.address.split(':')[1]), '127.0.0.1');
     await once(squatter, 'listening');
-    await assertRefused(b, () => b.memberJoin(invitation), /another program uses the port/);
+    await assertRefused(b, () => b.memberJoin(invitation), /port \d+ is in use by another program/);
     await once(squatter.close(), 'close');
     b.isRoot = false;
     await assertRefused(b, () => b.memberJoin(invitation), /run it as root/);
     b.isRoot = true;
     write(b.root, { 'etc/lockstep/member.yaml': 'name: mine\n' });
-    await assertRefused(b, () => b.memberJoin(invitation), /has another store.*member\.yaml/);
+    await assertRefused(b, () => b.memberJoin(invitation), /has files from another cluster.*member\.yaml/);
     rmSync(b.paths.member);
     assert.match(await add(a, b), /2 voters/);
     assert.equal((await membersAt(a)).length, 2);
@@ -231,7 +231,7 @@ describe('the set-up of a store', { concurrency: 2 }, () => {
     await assertRefused(
       b,
       () => b.memberJoin(invitation),
-      /no member reaches this host at .*open that port/,
+      /no member can reach this host at .*the port is open/,
     );
     const again = (await a.invite(b.address)).invitation;
     await move((await membersAt(a)).find(({ isLearner }) => !isLearner)?.memberId ?? '');
@@ -246,7 +246,7 @@ describe('the set-up of a store', { concurrency: 2 }, () => {
     const [a, b] = [await newHost(t), await newHost(t)];
     for (const step of ['chown', 'daemon-reload'])
       await a.interrupt(step, () => a.memberInit(a.address));
-    assert.match(String((await a.memberInit(a.address)).text), /1 voter, .*add 2 more hosts/);
+    assert.match(String((await a.memberInit(a.address)).text), /1 voter and .*add 2 more hosts/);
     for (const step of ['chown', 'daemon-reload']) await b.interrupt(step, () => add(a, b));
     const { invitation } = await a.invite(b.address);
     // The command has started the service, and has not seen it vote.
@@ -288,7 +288,7 @@ describe('the set-up of a store', { concurrency: 2 }, () => {
     const env = { ...localAccess(web.paths)?.variables };
     assert.match((await lockstep(['reboot', 'status'], { env })).stdout.toString(), /1 host/);
 
-    assert.match(String((await next.memberJoin(invitation)).text), /3 voters, and survives/);
+    assert.match(String((await next.memberJoin(invitation)).text), /3 voters and can tolerate/);
     assert.doesNotMatch(String((await next.init({})).warnings), /paused|has ended/);
   });
 });

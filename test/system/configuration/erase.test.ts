@@ -32,13 +32,13 @@ test('after "lockstep erase", neither a data directory nor a new backup has the 
   assert.match((await run('erase', 'password')).stderr, /nothing was erased.*add --yes/);
 
   const first = await run('erase', 'password', '--yes');
-  assert.match(first.stderr, new RegExp(`the disk of ${away.name} may still have them`));
+  assert.match(first.stderr, new RegExp(`the values may still be on disk on ${away.name}`));
   assert.deepEqual([first.exitCode, holders()], [3, [away]]);
   away.start();
   await away.ready();
   const second = await run('erase', 'password', '--yes');
   assert.deepEqual([second.exitCode, second.stderr, holders()], [0, '', []]);
-  assert.match(`${second.stdout}`, /the current value of 1 key stays/);
+  assert.match(`${second.stdout}`, /kept the current value of 1 key/);
   assert.equal((await run('erase', 'pasword', '--yes')).exitCode, 1);
   const backups = temporaryDirectory();
   assert.equal((await run('snapshot', 'save', join(backups, 'new.snap'))).exitCode, 0);

@@ -214,7 +214,7 @@ test('a lost right causes one warning with the reason, and open and waitFor reje
   await cache.waitFor(header.revision);
   assert.deepEqual([cache.get('config/a')?.value, [...new Set(told)]], ['1', [true, false]]);
   assert.equal(warned.mock.callCount(), 1);
-  assert.match(warned.mock.calls[0].arguments[0], /is stale.*lacks the right to read .*"config\/"/);
+  assert.match(warned.mock.calls[0].arguments[0], /is stale.*lacks permission to read .*"config\/"/);
 });
 
 test('a narrower role changes no type, and a running document notices a grant', async (t) => {
@@ -251,7 +251,7 @@ test('files follows its folder through auth enable and a lost right', async () =
     await root.put('config/a', '2');
     await eventually(written, { a: 2 });
     await auth.revokeRole('ada', 'ada');
-    await files.said('the files stay as they are until the store serves the keys again');
+    await files.said('leaving the files unchanged until the keys can be read again');
     await root.put('config/a', '3');
     await auth.grantRole('ada', 'ada');
     await eventually(written, { a: 3 });
@@ -277,7 +277,7 @@ test('a document keeps what the store has lost, until it is written or restored'
   await store.replace('loss');
   await put('port', '3');
   assert.deepEqual(seen(), [{ tag: '1.10', port: 3, late: true }, true]);
-  assert.match(warned.mock.calls[0].arguments[0], /the store has lost its data/);
+  assert.match(warned.mock.calls[0].arguments[0], /the store lost its data/);
   // A client takes a later empty store for its own only if it has learned the id of this history.
   await eventually(() => typeof historyOf(client).historyId, 'string');
   await store.replace('restore');

@@ -105,7 +105,7 @@ async function play(
       '--nested',
       '--once',
     ]);
-    if (user === 'part' && stderr.includes('may not read')) continue;
+    if (user === 'part' && stderr.includes('cannot read the type metadata')) continue;
     assert.deepEqual(JSON.parse(readFileSync(path, 'utf8')), document.a);
   }
   assert.deepEqual(JSON.parse(`${(await run('root', ['export', 'm/'])).stdout}`), document);

@@ -84,7 +84,7 @@ test('watch --retry repeats a failed command with the latest value', async (t) =
   assert.equal(await ended(hooked.process), 0);
   assert.match(
     hooked.errors(),
-    /for the put of a at revision 2: exit code 1; next attempt in 250 ms/,
+    /for the put event on a at revision 2: exit code 1; retrying in 250 ms/,
   );
 });
 

@@ -98,7 +98,7 @@ describe('the actions of the console', { skip: noBrowser }, () => {
       JSON.stringify({ ...JSON.parse(`${kv?.value}`), unfit: 'disk full' }),
     );
     await button(page.getByRole('dialog'), 'Reboot now').click();
-    await shows(page.locator('#dialog-fault'), [/^Nothing was done, .* read the question again/]);
+    await shows(page.locator('#dialog-fault'), [/^Nothing was done .* Review the updated details/]);
     await shows(page.locator('dialog .notice'), [/disk full/]);
     assert.equal(await root.get(keys.now('web-1')), undefined);
   });
@@ -124,7 +124,7 @@ describe('the actions of the console', { skip: noBrowser }, () => {
       await writeHost(root, 'db-1', [[0, 'rebooting']], { grant });
       await page.locator('#reason').fill('it is stuck');
       await button(page.getByRole('dialog'), label).click();
-      await shows(page.locator('#dialog-fault'), [/^Nothing was done, .* look at it again/]);
+      await shows(page.locator('#dialog-fault'), [/^Nothing was done .* Cancel and check the current state/]);
       assert.equal((await hostStatus('db-1'))?.grant?.id, label);
       await page.keyboard.press('Escape');
     }
@@ -260,7 +260,7 @@ describe('the actions of the console', { skip: noBrowser }, () => {
     const row = page.getByRole('row').filter({ hasText: 'every 24 h' });
     await button(row, 'Remove…').click();
     await button(page.getByRole('dialog'), 'Remove').click();
-    await page.getByText('There is no job yearly.').waitFor();
+    await page.getByText('There is no job named yearly.').waitFor();
   });
 
   test('asks again if somebody else has started a run of the job since the question', async (t) => {
@@ -271,7 +271,7 @@ describe('the actions of the console', { skip: noBrowser }, () => {
     await button(page.getByRole('dialog'), 'Run now').click();
     await page
       .getByRole('dialog')
-      .getByText(`number ${number}, was already started by hand`)
+      .getByText(`(run ${number}) was also started manually`)
       .waitFor();
     assert.equal((await inspectJob(root, 'twice')).lastRun?.number, number);
   });
@@ -311,7 +311,7 @@ describe('the actions of the console', { skip: noBrowser }, () => {
 
     await concern(page, 'Job mail').getByText('ENOTFOUND smpt.internal').waitFor();
     await page.getByRole('link', { name: 'Keys', exact: true }).click();
-    await button(page, 'Undo this change of config/smtp').first().click();
+    await button(page, 'Undo this change to config/smtp').first().click();
     await confirm(page, 'Undo');
     await page.getByRole('link', { name: /^Overview/ }).click();
     const [undone] = (await new KeyHistory(root).changes('config/smtp')).events;
@@ -323,8 +323,8 @@ describe('the actions of the console', { skip: noBrowser }, () => {
     assert.equal((await inspectJob(root, 'mail')).lastRun?.state, 'succeeded');
     await shows(page.locator('.deeds li:nth-child(-n+4)'), [
       /^Started a run of the job mail just now by ada/,
-      /^Took the lock deploy from worker-1 just now by ada/,
-      /^Told worker-1 to give up the lock deploy just now by ada/,
+      /^Released the lock deploy held by worker-1 just now by ada/,
+      /^Asked worker-1 to release the lock deploy just now by ada/,
       /^Released the slot of db-1 “postgres is up again” just now by ada/,
     ]);
   });

@@ -46,7 +46,7 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     await button(page, 'Save').click();
     await page
       .locator('#draft-fault')
-      .getByText(/This is not JSON/)
+      .getByText(/Invalid JSON/)
       .waitFor();
     assert.equal((await suite.client.get('edit/a'))?.version, 1);
     await replaceText(page, '{"n": 12345678901234567891}');
@@ -71,11 +71,11 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     await row(page, 'a').click();
     await type(page, 'mine');
     await page.goBack();
-    await page.getByText('This value is not saved yet').waitFor();
+    await page.getByText('You have unsaved changes').waitFor();
     await editor(page).pressSequentially('!');
-    await page.getByText('This value is not saved yet').waitFor({ state: 'detached' });
+    await page.getByText('You have unsaved changes').waitFor({ state: 'detached' });
     await row(page, 'b').click();
-    await page.getByText('This value is not saved yet').waitFor();
+    await page.getByText('You have unsaved changes').waitFor();
     assert.equal(await page.evaluate(() => location.hash), '#keys/unsaved/a');
     await page.getByRole('link', { name: 'Members' }).click();
     await page.locator('.columns').waitFor();
@@ -92,9 +92,9 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     assert.equal(await button(page, 'Save').isDisabled(), true);
     await editor(page).press('Control+Enter');
     assert.deepEqual(await suite.values('conflict/'), { a: 'theirs' });
-    await page.getByRole('button', { name: /Keep my text/ }).click();
+    await page.getByRole('button', { name: /Keep my changes/ }).click();
     await suite.client.delete('conflict/a');
-    await page.getByRole('button', { name: /creates the key again/ }).click();
+    await page.getByRole('button', { name: /recreate the key/ }).click();
     await save(page);
     assert.deepEqual(await suite.values('conflict/'), { a: 'mine' });
   });
@@ -160,13 +160,13 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     await button(page, 'Create').click();
     await shows(page.locator('#new-key-fault, #new-value-fault'), [
       /ends with a space/,
-      /^This is not JSON/,
+      /^Invalid JSON/,
     ]);
     await replaceText(page, 'db-1 ', 'new-value');
     await button(page, 'Create').click();
     await shows(page.locator('.canvas :is(.name, .content)'), ['a␣', 'db-1␣']);
     await button(page, 'Undo').click();
-    await page.getByText('The change of fresh/a␣ is undone.').waitFor();
+    await page.getByText('The change to fresh/a␣ was undone.').waitFor();
     assert.deepEqual(await suite.values('fresh/'), {});
   });
 
@@ -179,7 +179,7 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     await until('the next second has begun', async () => Date.now() > Number(writtenAt) + 1_100);
     await suite.client.delete({ prefix: 'lost/' });
     const page = await suite.open(t, 'keys/lost/');
-    await inFolderMenu(page, 'Restore to a time…');
+    await inFolderMenu(page, 'Restore to a point in time…');
     await page.getByLabel(/^\s*Before .* 2 keys deleted/).check();
     await shows(plan(page), ['add lost/a 1', 'add lost/in/b 2']);
     await confirm(page, 'Restore');
@@ -195,7 +195,7 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     await client.put('lost/a', '1');
     await client.put('lost/a', '2');
     const page = await suite.open(t, 'keys/lost/', { addresses: endpoints });
-    await inFolderMenu(page, 'Restore to a time…');
+    await inFolderMenu(page, 'Restore to a point in time…');
     await page
       .getByLabel(/^\s*Before revision \d+ a written/)
       .first()
@@ -210,10 +210,10 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     await suite.client.txn({ success: [op.put('undo/a', '2'), op.put('undo/b', '2')] });
     for (const value of ['2', '3']) await suite.client.put('undo/c', value);
     const page = await suite.open(t, 'keys/undo/');
-    await button(page, 'Undo this change of c').nth(1).click();
-    await page.getByText('these keys were changed again: undo/c').waitFor();
+    await button(page, 'Undo this change to c').nth(1).click();
+    await page.getByText('these keys have been modified since that change: undo/c').waitFor();
     await button(dialog(page), 'Cancel').click();
-    await button(page, 'Undo this change of b').click();
+    await button(page, 'Undo this change to b').click();
     await shows(plan(page), ['change undo/a 2 1', 'delete undo/b 2']);
     await confirm(page, 'Undo');
     assert.deepEqual(await suite.values('undo/'), { a: '1', c: '3' });
@@ -243,8 +243,8 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     const key = page.getByRole('textbox', { name: 'Key' });
     assert.equal(await key.inputValue(), 'new/');
     for (const [name, fault] of [
-      ['', /at least one character/],
-      ['new/taken', /exists already/],
+      ['', /key cannot be empty/],
+      ['new/taken', /already exists/],
     ] as const) {
       await key.fill(name);
       await button(page, 'Create').click();
@@ -256,7 +256,7 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     await button(page, 'Create').click();
     await page
       .locator('#new-value-fault')
-      .getByText(/the number of digits here is odd/)
+      .getByText(/odd number of hexadecimal digits/)
       .waitFor();
     await replaceText(page, 'ff 00', 'new-value');
     await button(page, 'Create').click();
@@ -280,7 +280,7 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     assert.deepEqual(await suite.values('past/'), { a: '{"host":"db","pool":6}' });
     await suite.client.compact((await suite.client.put('other', '')).header.revision);
     await page.reload();
-    await page.getByText('The store no longer has older versions.').waitFor();
+    await page.getByText('Older versions are no longer available.').waitFor();
     await shows(page.locator('.history .change'), [/^Changed/]);
   });
 
@@ -399,14 +399,14 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     await suite.put({ 'test/a': '1', 'test/b': '2', 'live/a': '0', 'live/c': '3' });
     const page = await suite.open(t, 'keys/test/');
     await inFolderMenu(page, 'Copy folder…');
-    await page.getByLabel('To the folder').fill('test/inner');
+    await page.getByLabel('Destination folder').fill('test/inner');
     await page.getByText('One of these folders is inside the other').waitFor();
-    await page.getByLabel('To the folder').fill('live');
+    await page.getByLabel('Destination folder').fill('live');
     await page.getByLabel('Delete keys that').check();
     await shows(plan(page), ['change live/a 0 1', 'add live/b 2', 'delete live/c 3']);
     await suite.client.put('live/a', 'theirs');
     await button(dialog(page), 'Copy').click();
-    await page.getByText(/The store has changed since the difference was shown/).waitFor();
+    await page.getByText(/The store has changed since the diff was shown/).waitFor();
     await shows(plan(page), ['change live/a theirs 1', 'add live/b 2', 'delete live/c 3']);
     assert.deepEqual(await suite.values('live/'), { a: 'theirs', c: '3' });
     await confirm(page, 'Copy');
@@ -422,11 +422,11 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     await suite.put({ 'draft/a': '1', 'draft/.lockstep-document': shape({ a: 1 }) });
     const page = await suite.open(t, 'keys/draft/');
     await inFolderMenu(page, 'Copy folder…');
-    await page.getByLabel('To the folder').fill('final');
+    await page.getByLabel('Destination folder').fill('final');
     await confirm(page, 'Copy');
     await suite.put({ 'final/pin': '1234', 'final/.lockstep-document': shape({ a: 1, pin: 1 }) });
     await button(page, 'Undo').click();
-    await shows(page.locator('#dialog-fault'), [/^This document was changed again/]);
+    await shows(page.locator('#dialog-fault'), [/^This document has been modified since/]);
     await button(dialog(page), 'Cancel').click();
     await page.locator('.log .undo').last().click();
     await confirm(page, 'Undo');
@@ -458,7 +458,7 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
   test('shows why a schema refuses a save or an import, and keeps the text', async (t) => {
     await suite.put({ 'typed/port': '5432' });
     await suite.put({ '.lockstep-schema/typed/': '{"properties":{"port":{"type":"integer"}}}' });
-    const refusal = /^The schema of typed\/ is violated: typed\/port .*integer/;
+    const refusal = /^Schema validation failed for typed\/: typed\/port .*integer/;
     const page = await suite.open(t, 'keys/typed/port');
     await type(page, '54x');
     await button(page, 'Save').click();
@@ -466,10 +466,10 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     assert.equal(await textIn(page), '54x');
     await button(page, 'Cancel').click();
     await button(page, 'Import').click();
-    await page.getByLabel('Text of the file').fill('{"port": "many"}');
+    await page.getByLabel('File contents').fill('{"port": "many"}');
     await button(dialog(page), 'Import').click();
     await shows(page.locator('#dialog-fault'), [refusal]);
-    assert.equal(await page.getByLabel('Text of the file').inputValue(), '{"port": "many"}');
+    assert.equal(await page.getByLabel('File contents').inputValue(), '{"port": "many"}');
     assert.deepEqual(await suite.values('typed/'), { port: '5432' });
   });
 
@@ -480,10 +480,10 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     await button(page, 'Import').click();
     await page.getByLabel('Choose a file').setInputFiles(path);
     await shows(page.locator('#summary'), ['1 key to add']);
-    assert.equal(await page.getByLabel('Text of the file').count(), 0);
+    assert.equal(await page.getByLabel('File contents').count(), 0);
     assert.doesNotMatch(await dialog(page).innerText(), /hunter2/);
     await button(page, 'Show the file').click();
-    assert.equal(await page.getByLabel('Text of the file').inputValue(), 'password: hunter2\n');
+    assert.equal(await page.getByLabel('File contents').inputValue(), 'password: hunter2\n');
   });
 
   test('imports the same keys as the command, and exports the file again', async (t) => {
@@ -495,10 +495,10 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
       lockstep(['import', path, 'command/', '--yes', '--endpoints', suite.address]),
     ]);
     await button(page, 'Import').click();
-    await page.getByLabel('Text of the file').fill('{\n"a": }');
-    await page.getByText(/Line 2: this is not JSON/).waitFor();
+    await page.getByLabel('File contents').fill('{\n"a": }');
+    await page.getByText(/Line 2: invalid JSON/).waitFor();
     for (const _ of [1, 2, 3]) await page.keyboard.press('Escape');
-    assert.equal(await page.getByLabel('Text of the file').inputValue(), '{\n"a": }');
+    assert.equal(await page.getByLabel('File contents').inputValue(), '{\n"a": }');
     await page.getByLabel('Choose a file').setInputFiles(path);
     await shows(page.locator('#summary'), ['3 keys to add']);
     assert.deepEqual(await suite.values('page/'), {});

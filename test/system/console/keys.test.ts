@@ -95,12 +95,12 @@ describe('finding keys in the console', { skip: noBrowser }, () => {
     await page.getByRole('switch', { name: 'list/beta', checked: true }).waitFor();
     assert.equal((await suite.values('list/')).beta, 'true');
     await button(page, 'Undo').click();
-    await page.getByText('The change of list/beta is undone.').waitFor();
+    await page.getByText('The change to list/beta was undone.').waitFor();
     await page.getByRole('switch', { checked: false }).click();
     await page.getByText('list/beta is now true.').waitFor();
     await suite.client.put('list/beta', 'theirs');
     await button(page, 'Undo').click();
-    await page.getByText('Nothing was written, because list/beta was changed meanwhile.').waitFor();
+    await page.getByText('Nothing was written because list/beta was changed in the meantime.').waitFor();
     assert.equal((await suite.values('list/')).beta, 'theirs');
   });
 
@@ -122,7 +122,7 @@ describe('finding keys in the console', { skip: noBrowser }, () => {
     assert.equal(await page.getByRole('switch', { checked: false }).count(), 2);
     await page.locator('#edit').click();
     await replaceText(page, 'False');
-    await shows(page.locator('#type-change'), ['The type changes from boolean to text.']);
+    await shows(page.locator('#type-change'), ['This changes the type from boolean to text.']);
     await replaceText(page, 'true');
     await shows(page.locator('#type-change'), []);
   });
@@ -160,12 +160,12 @@ describe('finding keys in the console', { skip: noBrowser }, () => {
     await shows(events, earlier);
     await events.first().hover();
     await suite.client.put('recent/b', 'new');
-    await page.getByText('1 change waiting').waitFor();
+    await page.getByText('1 new change').waitFor();
     await shows(events, earlier);
     await button(page, 'Pause').click();
     await shows(events, [/^b new Created/, ...earlier]);
     await suite.client.put('recent/b', 'missed');
-    await page.getByText('1 change waiting').waitFor();
+    await page.getByText('1 new change').waitFor();
     await button(page, 'Resume').click();
     await shows(events, [/^b new → missed/, /^b new/, ...earlier]);
   });
@@ -200,7 +200,7 @@ describe('finding keys in the console', { skip: noBrowser }, () => {
     await page.locator('.log li').nth(3).waitFor();
     await showsNone();
     await button(page, 'Export').click();
-    await page.getByText('The file has 2 values with secrets').waitFor();
+    await page.getByText('it contains secrets in 2 values').waitFor();
     await showsNone();
     await page.keyboard.press('Escape');
     await inFolderMenu(page, 'Delete folder…');
@@ -208,7 +208,7 @@ describe('finding keys in the console', { skip: noBrowser }, () => {
     await showsNone();
     await page.keyboard.press('Escape');
     await row(page, 'password').click();
-    await page.locator('.history').getByText('A hidden secret differs.').waitFor();
+    await page.locator('.history').getByText('A hidden secret has changed.').waitFor();
     await showsNone();
     await button(page, 'Show the secret').click();
     await shows(page.locator('#value, .history del'), ['hunter2', 'hunter1']);

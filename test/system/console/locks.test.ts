@@ -27,12 +27,12 @@ describe('the locks and leases in the console', { skip: noBrowser }, () => {
 
   test('shows the holder of a lock, its lease and the queue, and follows changes', async (t) => {
     const page = await suite.open(t, 'locks');
-    await page.getByText('No lock is held, and no election has a candidate.').waitFor();
+    await page.getByText('There are no active locks or elections.').waitFor();
     const held = await new Mutex(one, 'jobs/nightly', { identity: 'build-1' }).acquire();
     const lock = card(page, 'jobs/nightly');
     await holders(lock).getByText('build-1').waitFor();
     await holders(lock)
-      .getByText(/asked \d+ s ago/)
+      .getByText(/requested \d+ s ago/)
       .waitFor();
     await holders(lock)
       .getByText(/\d min left of 5 min/)
@@ -50,7 +50,7 @@ describe('the locks and leases in the console', { skip: noBrowser }, () => {
     await holders(lock).getByText('build-2').waitFor();
     await waiting(lock).waitFor({ state: 'detached' });
     await (await second).release();
-    await page.getByText('No client holds jobs/nightly or waits for it.').waitFor();
+    await page.getByText('No client is holding or waiting for jobs/nightly.').waitFor();
   });
 
   test('takes a lock from its holder after a question', async (t) => {
@@ -59,11 +59,11 @@ describe('the locks and leases in the console', { skip: noBrowser }, () => {
     const lock = card(await suite.open(t, 'locks'), 'stuck');
     await holders(lock).getByText(`pid ${process.pid}`).waitFor();
     await lock.getByRole('button', { name: 'Release…' }).click();
-    await lock.page().getByText('may still work when the next holder starts.').waitFor();
+    await lock.page().getByText('may still be running when the next one starts.').waitFor();
     assert.equal(held.lost.aborted, false);
     await confirm(lock.page(), 'Release');
     await lock.waitFor({ state: 'detached' });
-    assert.match(String(held.lost.reason), /somebody in the console has freed it/);
+    assert.match(String(held.lost.reason), /forcibly released by someone in the console/);
   });
 
   test('warns of two holders before the key of a lock is deleted', async (t) => {
@@ -72,7 +72,7 @@ describe('the locks and leases in the console', { skip: noBrowser }, () => {
     const page = await suite.open(t, 'locks');
     await card(page, 'raw').getByRole('link', { name: 'worker-1' }).click();
     await button(page, 'Delete').click();
-    await page.getByText('two may work at the same time').waitFor();
+    await page.getByText('both may be running at the same time').waitFor();
   });
 
   test('shows the failed run of a job, and keeps its record out of the keys', async (t) => {
@@ -108,7 +108,7 @@ describe('the locks and leases in the console', { skip: noBrowser }, () => {
     await client.put(`scheduler/${BigInt(id).toString(16)}`, 'node-2', { lease: id });
     const page = await suite.open(t, 'locks');
     await card(page, 'billing')
-      .getByText(/leading\s+for \d+ s/)
+      .getByText(/leader\s+for \d+ s/)
       .waitFor();
     await holders(card(page, 'billing')).getByText('node-1').waitFor();
     await card(page, 'scheduler').getByText('lock or election').waitFor();
@@ -138,9 +138,9 @@ describe('the locks and leases in the console', { skip: noBrowser }, () => {
       .getByText(/left of 8 min/)
       .waitFor();
     await button(page, 'Revoke build · worker-1').click();
-    await page.getByText('two may work at the same time').waitFor();
+    await page.getByText('both may be running at the same time').waitFor();
     await button(page, 'Revoke lease/a').click();
-    await page.getByText('Revoke the lease of lease/a? 1 key will be deleted with it.').waitFor();
+    await page.getByText('Revoke the lease for lease/a? 1 key will be deleted with it.').waitFor();
     assert.deepEqual(await suite.values('lease/'), { a: '1', b: '1' });
     await button(page, 'Revoke').click();
     await shows(names, ['build · worker-1', 'lease/b', 'added']);

@@ -60,7 +60,7 @@ describe('the console of a cluster with users', { skip: noBrowser }, () => {
     assert.equal(await page.getByRole('searchbox').count(), 0);
     await page.waitForFunction(() => document.activeElement?.id === 'login-name');
     await logIn(page, 'ada', 'guessed');
-    await page.getByText('Wrong user or password.').waitFor();
+    await page.getByText('Incorrect username or password.').waitFor();
     assert.equal(await page.getByLabel('Password').inputValue(), '');
     assert.equal(await page.getByLabel('User').inputValue(), 'ada');
     await page.waitForFunction(() => document.activeElement?.id === 'login-password');
@@ -73,11 +73,11 @@ describe('the console of a cluster with users', { skip: noBrowser }, () => {
   test("shows which actions the user's roles permit", async (t) => {
     const page = await openPage(t);
     await logIn(page, 'ada', 'a password of hers');
-    await page.getByText('Your roles permit you to read only these keys.').waitFor();
+    await page.getByText('Only the keys you have permission to read are listed.').waitFor();
     await shows(page.locator('.canvas .name'), ['config', 'public', 'motto']);
     await row(page, 'motto').click();
     await page.locator('#value').getByText('onwards').waitFor();
-    await keyPanel(page).getByText('read only').waitFor();
+    await keyPanel(page).getByText('read-only').waitFor();
     for (const name of ['Edit', 'Rename', 'Delete'])
       assert.equal(await button(page, name).isDisabled(), true, name);
     await shows(page.locator('.canvas .name:has(.locked)'), ['public', 'motto']);
@@ -95,17 +95,17 @@ describe('the console of a cluster with users', { skip: noBrowser }, () => {
     await page.getByRole('button', { name: 'Save' }).click();
     await page.locator('#draft').waitFor({ state: 'detached' });
     assert.equal((await root.get('config/colour'))?.value, 'green');
-    assert.equal(await page.getByText('You may not').count(), 0);
+    assert.equal(await page.getByText('You are not allowed to').count(), 0);
 
     const { id } = await root.leases.grant({ ttl: 600 });
     await root.put('secret/a', 'x', { lease: id });
     await page.getByRole('link', { name: 'Locks', exact: true }).click();
     await page.getByRole('link', { name: 'Leases' }).click();
-    await page.getByText('with keys that you may not read').waitFor();
+    await page.getByText('has keys you do not have permission to read').waitFor();
     const revoke = page.getByRole('button', { name: `Revoke lease …${id.slice(-4)}` });
     assert.equal(await revoke.isDisabled(), true);
     await page.getByRole('link', { name: 'Fleet' }).click();
-    await page.getByText(/You may not read the records of the fleet/).waitFor();
+    await page.getByText(/You are not allowed to read the records of the fleet/).waitFor();
     await root.leases.revoke(id);
   });
 
@@ -135,7 +135,7 @@ describe('the console of a cluster with users', { skip: noBrowser }, () => {
     await logIn(page, 'ada', 'a password of hers');
     await page.getByRole('link', { name: 'Locks', exact: true }).click();
     await page.locator('tbody', { hasText: 'config/write' }).getByText('editor').waitFor();
-    await page.getByText('Your roles permit you to read some keys only').waitFor();
+    await page.getByText('Only the locks you have permission to read').waitFor();
     assert.equal(await page.getByText('secret/write').count(), 0);
   });
 
@@ -205,7 +205,7 @@ describe('the console of a cluster with users', { skip: noBrowser }, () => {
     await logIn(page, 'bob', 'the first');
     await page.getByRole('button', { name: 'Log out' }).waitFor();
     await auth.changePassword('bob', 'the second');
-    await page.getByText(/bob is not logged in any more/).waitFor();
+    await page.getByText(/bob was logged out/).waitFor();
     await logIn(page, 'bob', 'the second');
     await page.getByRole('button', { name: 'Log out' }).waitFor();
     await auth.disable();
@@ -213,7 +213,7 @@ describe('the console of a cluster with users', { skip: noBrowser }, () => {
     await page.getByRole('button', { name: 'Log out' }).waitFor({ state: 'detached' });
     await auth.enable();
     await page
-      .getByText('You may not read all keys: you lack the right to read all keys.')
+      .getByText('You are not allowed to read all keys: you need the right to read all keys.')
       .waitFor();
   });
 });

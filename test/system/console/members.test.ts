@@ -23,12 +23,12 @@ describe('the members in the console', { skip: noBrowser }, () => {
     const { raftTerm } = await new Maintenance(suite.client).status();
     const facts = await page.locator('.columns').innerText();
     assert.match(facts, new RegExp(`Term\\s+${raftTerm}\\b`));
-    assert.match(facts, /State\s+[\d.]+ \w+ of [\d.]+ GiB/);
+    assert.match(facts, /Total size\s+[\d.]+ \w+ of [\d.]+ GiB/);
     const charts = (text: RegExp) =>
       page.locator('.charts', { hasText: text }).first().waitFor({ timeout: 30_000 });
-    await charts(/^\s*0 requests per second.*median –\s+99 % below –/s);
+    await charts(/^\s*0 requests per second.*median –\s+p99 –/s);
     writing = setInterval(() => suite.client.put('rate/a', '1').catch(() => {}), 500);
-    await charts(/^\s*(?!0 )[\d.]+ requests per second.*median [\d.]+ ms\s+99 % below [\d.]+ ms/s);
+    await charts(/^\s*(?!0 )[\d.]+ requests per second.*median [\d.]+ ms\s+p99 [\d.]+ ms/s);
     assert.match((await page.locator('path.rate').getAttribute('d')) ?? '', /^M[\d.]+ [\d.]+h0L/);
   });
 
@@ -87,12 +87,12 @@ describe('the members in the console', { skip: noBrowser }, () => {
     await shows(page.locator('h1 .cluster'), ['staging']);
     await first.kill();
     const second = await serve(`${restored}`);
-    await shows(page.locator('.notice'), [/^Another cluster answers now/]);
+    await shows(page.locator('.notice'), [/^A different cluster is now responding/]);
     await shows(page.locator('h1 .cluster'), []);
     await second.kill();
     await page.getByText(/Disconnected since/).waitFor();
     await serve(temporaryDirectory(), '--initial-cluster-token', 'unrelated');
-    await shows(page.locator('.notice'), [/^Another cluster answers now/]);
+    await shows(page.locator('.notice'), [/^A different cluster is now responding/]);
   });
 
   test('moves to another member with its unsaved text, and shows in red which member is down', async (t) => {
@@ -118,7 +118,7 @@ describe('the members in the console', { skip: noBrowser }, () => {
     );
     await cluster.member(0).kill();
     await shows(page.locator('.notices .notice'), [
-      /^Member a is down\. 2 of 3 members are left: one more loss stops writes\. This page has moved to [bc]\.$/,
+      /^Member a is down\. 2 of 3 members are up\. One more failure will stop writes\. The console has switched to [bc]\.$/,
     ]);
     await cluster.leader();
     await button(page, 'Save').click();
@@ -133,7 +133,7 @@ describe('the members in the console', { skip: noBrowser }, () => {
       .getByRole('link', { name: 'Show' })
       .click();
     const down = page.locator('.card.down');
-    await shows(down, [/^a down .* Not reachable from [bc] since \w{3} \d+ \w+, \d\d:\d\d /]);
+    await shows(down, [/^a down .* Unreachable from [bc] since \w{3} \d+ \w+, \d\d:\d\d /]);
     const colour = await down
       .getByText('down', { exact: true })
       .evaluate((tag) => getComputedStyle(tag).backgroundColor);
@@ -141,7 +141,7 @@ describe('the members in the console', { skip: noBrowser }, () => {
     await cluster.member(1).kill();
     await page
       .locator('.notices')
-      .getByText('1 of 3 members is left: writes are stopped')
+      .getByText('1 of 3 members is up. Quorum is lost, so writes will fail')
       .waitFor();
   });
 });

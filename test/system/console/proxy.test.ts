@@ -87,7 +87,7 @@ describe('the console behind the nginx of the manual', { skip: noBrowser || noPr
     );
     const page = await suite.newPage(t);
     await page.goto(`http://${proxy}/lockstep/`);
-    await page.getByText('A proxy must forward the headers Upgrade and Connection.').waitFor();
+    await page.getByText('it must forward the Upgrade and Connection headers.').waitFor();
   });
 
   test('lets a page of another site neither write, nor connect, nor show the console in a frame', async (t) => {

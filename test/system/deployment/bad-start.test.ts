@@ -16,7 +16,7 @@ import {
 async function refusal(args: readonly string[]): Promise<string> {
   const { code, stdout, stderr } = await lockstep(args);
   assert.equal(code, 1, `exit code ${code}, output: ${stderr}${stdout}`);
-  assert.doesNotMatch(stdout, /serves clients/, 'the output must not claim that the member serves');
+  assert.doesNotMatch(stdout, /serving clients/, 'the output must not claim that the member serves');
   // Users must not get a stack trace.
   assert.doesNotMatch(stderr, /\n\s+at |node:internal/, stderr);
   return stderr;
@@ -71,7 +71,7 @@ describe('a member that cannot start prints the reason and exits with 1', {
     const flags = [...plan.flags, '--initial-cluster-token', 'another'];
     assert.match(
       await serve({ ...plan, flags }),
-      /the token lockstep, but .* with another: use --initial-cluster-token/,
+      /the token lockstep, but .* with another\. Use --initial-cluster-token/,
     );
 
     const trio = await planMembers(3);
@@ -84,16 +84,16 @@ describe('a member that cannot start prints the reason and exits with 1', {
     assert.equal((await founder.stop()).code, 0);
     assert.match(
       await serve({ ...second, dataDir: first.dataDir }),
-      /belongs to member .*, but this member was started as member/,
+      /belongs to member .*, but this member was started as /,
     );
 
     const identity = join(plan.dataDir, 'identity.json');
     const content = readFileSync(identity, 'utf8');
     writeFileSync(identity, content.replace(/"format": \d+/, '"format": 99'));
-    assert.match(await serve(plan), /written by a newer lockstep \(format 99; .* up to \d+\)/);
+    assert.match(await serve(plan), /written by a newer version of Lockstep \(format 99; .* up to \d+\)/);
 
     writeFileSync(identity, content.replace(/"name": "a"/, '"name": "b"'));
-    assert.match(await serve(plan), /identity\.json is damaged or was edited/);
+    assert.match(await serve(plan), /identity\.json is corrupt or has been edited/);
 
     writeFileSync(identity, content);
     member.start();
@@ -106,12 +106,12 @@ describe('a member that cannot start prints the reason and exits with 1', {
     const readOnly = await serve({ ...plan, dataDir: '/sys/lockstep-test' });
     assert.match(
       readOnly,
-      /the data directory \/sys\/lockstep-test cannot be used \((EPERM|EACCES|EROFS)\): .*choose another/,
+      /cannot use the data directory \/sys\/lockstep-test \((EPERM|EACCES|EROFS)\): .*choose another/,
     );
 
     const file = join(temporaryDirectory(), 'file');
     writeFileSync(file, 'here first');
-    assert.match(await serve({ ...plan, dataDir: file }), /is a file and not a directory/);
+    assert.match(await serve({ ...plan, dataDir: file }), /is a file, not a directory/);
     assert.equal(readFileSync(file, 'utf8'), 'here first');
   });
 
@@ -119,7 +119,7 @@ describe('a member that cannot start prints the reason and exits with 1', {
     const plan = await oneMember();
     mkdirSync(plan.dataDir, { recursive: true });
     writeFileSync(join(plan.dataDir, 'wal-0000000000000001.log'), '');
-    assert.match(await serve(plan), /contains files of a member .* but no identity\.json/);
+    assert.match(await serve(plan), /contains member data .* but identity\.json is missing/);
   });
 
   test('if a flag, command or setting is unknown, and suggests the closest valid name', async () => {
@@ -153,10 +153,10 @@ test('serve --check refuses what a start would refuse, without changing a file',
       ['--data-dir', join(directory, 'etcd')],
     ].map((flags) => refusal(['serve', '--data-dir', directory, ...flags, '--check'])),
   );
-  assert.match(certificate ?? '', /file contains no certificate/);
+  assert.match(certificate ?? '', /file does not contain a certificate/);
   assert.match(token ?? '', /--auth-token: /);
-  for (const text of [dataDir, above]) assert.match(text ?? '', /it, .* is a file and not a dir/);
-  assert.match(ofEtcd ?? '', /is the data directory of an etcd/);
+  for (const text of [dataDir, above]) assert.match(text ?? '', /one of its parents is a file, not a dir/);
+  assert.match(ofEtcd ?? '', /is an etcd data directory/);
   assert.deepEqual(readdirSync(directory), ['etcd', 'file']);
 });
 
@@ -175,7 +175,7 @@ test('serve --check warns if others will refuse the certificate of the member', 
   assert.deepEqual((await check('a.example')).stderr, '');
   const { code, stderr } = await check('10.9.9.9');
   assert.equal(code, 0);
-  assert.match(stderr, /a\.pem is for DNS:a\.example, but others connect to 10\.9\.9\.9/);
+  assert.match(stderr, /a\.pem is valid for DNS:a\.example but not for the advertised host 10\.9\.9\.9/);
 });
 
 test('a member that waits to join a cluster stops at once on SIGTERM', async () => {

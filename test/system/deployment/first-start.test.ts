@@ -35,8 +35,16 @@ test('a terminal shows sentences, the console and commands that work as they sta
   await once(terminal, 'close');
   assert.match(
     screen,
-    /^\d\d:\d\d:\d\d ready to serve client requests\n\nThe member "default" is/m,
+    /^\d\d:\d\d:\d\d ready to serve client requests\n\nMember "default" is/m,
   );
-  assert.match(screen, /stopping as requested/);
+  assert.match(screen, /shutting down gracefully/);
   assert.doesNotMatch(screen, /[{}]|cluster version/);
+});
+
+test('a terminal shows a fatal error once', async () => {
+  const command = `exec npm start --silent --no-progress -- --data-dir ${root}package.json`;
+  const { stdout } = await run('script', ['--quiet', '--command', command, '/dev/null'], {
+    cwd: root,
+  });
+  assert.equal(stdout.match(/cannot use the data directory/g)?.length, 1, stdout);
 });

@@ -85,8 +85,8 @@ const deployments: Readonly<Record<string, Deployment>> = {
       ETCD_PEER_AUTO_TLS: 'true',
     },
     warnings: [
-      /ETCD_ADVERTISE_CLIENT_URLS names 2 URLs/,
-      /members .* do not verify each other/,
+      /ETCD_ADVERTISE_CLIENT_URLS lists 2 URLs/,
+      /peer connections are encrypted but not authenticated/,
       /ETCD_ON_K8S is not/,
       /ETCD_START_FROM_SNAPSHOT is not/,
       /ETCD_DISASTER_RECOVERY is not/,
@@ -104,9 +104,9 @@ const deployments: Readonly<Record<string, Deployment>> = {
       ETCD_SNAPSHOT_COUNT: '50000',
     },
     warnings: [
-      /beyond the retention of automatic compaction, .* stay in an archive/,
+      /overwritten and deleted values remain in the archive .* after automatic compaction/,
       /ETCD_SNAPSHOT_COUNT has/,
-      /ETCD_QUOTA_BACKEND_BYTES is 4294967296, but the quota is/,
+      /ETCD_QUOTA_BACKEND_BYTES is 4294967296, but the quota was reduced to/,
     ],
   },
   "etcd's example file": {
@@ -183,7 +183,7 @@ tls-max-version: 'TLS1.3'
       'discovery-fallback',
     ]
       .map((name) => new RegExp(`${name} in etcd\\.yml`))
-      .concat(/beyond the retention of automatic compaction/),
+      .concat(/overwritten and deleted values remain in the archive/),
   },
 };
 
@@ -244,7 +244,7 @@ describe('the settings of a common deployment of etcd start a member', { concurr
       const lines = program.stderr.split('\n').filter((line) => line !== '');
       assert.equal(lines.length, warnings.length, program.stderr);
       for (const warning of warnings) assert.match(program.stderr, warning);
-      assert.match(await check(words), /\n {2}continue with the data in /);
+      assert.match(await check(words), /\n {2}resume from the data in /);
     });
   }
 });

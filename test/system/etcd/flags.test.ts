@@ -42,11 +42,11 @@ test("lockstep serve accepts etcd's flags and variables, and refuses etcd's data
   mkdirSync(join(foreign, 'member', 'wal'), { recursive: true });
   const refused = await lockstep(['serve'], { variables: { ETCD_DATA_DIR: foreign } });
   assert.equal(refused.code, 1);
-  assert.match(refused.stderr, /is the data directory of an etcd \(it contains member\/wal\)/);
+  assert.match(refused.stderr, /is an etcd data directory \(it contains member\/wal\)/);
   assert.deepEqual(readdirSync(foreign), ['member']);
   const tls = await lockstep(['serve'], { variables: { ETCD_CLIENT_CERT_AUTH: 'true' } });
   assert.deepEqual(
-    [tls.code, /ETCD_CLIENT_CERT_AUTH enables TLS, which needs --cert-file/.test(tls.stderr)],
+    [tls.code, /ETCD_CLIENT_CERT_AUTH enables TLS, which requires --cert-file/.test(tls.stderr)],
     [1, true],
   );
 });
@@ -89,7 +89,7 @@ test('lockstep serve listens on https URLs with the given certificates', async (
   assert.equal(plaintext.code, 1);
   assert.match(
     plaintext.stderr,
-    /^lockstep: .*https:\/\/\S+ needs a certificate: give --cert-file/m,
+    /^lockstep: .*https:\/\/\S+ requires a certificate; set --cert-file/m,
   );
 });
 
@@ -120,7 +120,7 @@ test('with --auto-tls and --peer-auto-tls, members create their certificates and
   const secure = ['--endpoints', `https://${first.clientAddress}`, '--cacert', certFile];
   // A write needs a quorum, so the members are connected.
   assert.equal((await lockstep(['put', 'a', '1', ...secure])).code, 0);
-  assert.match(running.stderr, /members encrypt their connections, but do not verify each other/);
+  assert.match(running.stderr, /peer connections are encrypted but not authenticated/);
   running.kill('SIGTERM');
   await running.ended();
   await start(first).serving;
@@ -130,7 +130,7 @@ test('with --auto-tls and --peer-auto-tls, members create their certificates and
   const verified = ['--peer-auto-tls', '--peer-trusted-ca-file', certFile];
   const refused = await lockstep(['serve', '--data-dir', 'none', ...verified]);
   assert.equal(refused.code, 1);
-  assert.match(refused.stderr, /--peer-trusted-ca-file cannot verify: use only one of them/);
+  assert.match(refused.stderr, /--peer-trusted-ca-file cannot verify; use only one of them/);
 });
 
 test('no empty store begins in the directory of an etcd whose log is elsewhere', async () => {
@@ -138,7 +138,7 @@ test('no empty store begins in the directory of an etcd whose log is elsewhere',
   mkdirSync(join(dataDir, 'member', 'snap'), { recursive: true });
   const refused = await lockstep(['serve', '--data-dir', dataDir, '--check']);
   assert.equal(refused.code, 1);
-  assert.match(refused.stderr, /is the data directory of an etcd \(it contains member\/snap\)/);
+  assert.match(refused.stderr, /is an etcd data directory \(it contains member\/snap\)/);
 });
 
 test('a member starts beside the files of an etcd if it has its own data there', async (t) => {

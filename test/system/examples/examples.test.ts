@@ -18,13 +18,13 @@ greeting = good morning, world version 3
 deleted 1
 `,
   '02-transaction.js': `30: done
-90: not enough
+90: insufficient funds
 alice has 60
 bob has 60
 `,
   '03-lease-and-session.js': `registered: 10.0.0.1:8080
 valid for more than 3 s: true
-the session ended by close
+session ended, reason: close
 registered: 0
 `,
   '04-live-config.js': `color is blue (fresh)
@@ -34,64 +34,64 @@ put size large
 delete color${' '}
 size=large
 `,
-  '06-mutex.js': `the report was made by host-1
-held by host-1, and waiting at position 1
+  '06-mutex.js': `report: written by host-1
+held by host-1, with a waiter at position 1
 the next token is larger: true
-refused: the lock is lost: its key was deleted, so nothing was written
-the report was still made by host-1
-released after the loss: false
+rejected: the lock was lost: its key was deleted, so nothing was written
+report is unchanged: written by host-1
+release() after losing the lock: false
 `,
-  '07-killed-holder.js': `one has the lock
-two waits
-two has the lock, after the lease of one: true
+  '07-killed-holder.js': `worker one holds the lock
+worker two is waiting
+worker two got the lock once the lease expired: true
 its token is larger: true
 `,
-  '08-election-failover.js': `host-1 leads
-host-2 leads
+  '08-election-failover.js': `host-1 is the leader
+host-2 is the leader
 the second token is larger: true
 `,
-  '09-semaphore.js': `two hold, two wait: 2 of 2 in use, 2 waiting
+  '09-semaphore.js': `two holders, two waiters: 2 of 2 in use, 2 waiting
 the third permit was granted: 3 of 3 in use, 1 waiting
-above the new limit: 3 of 2 in use, 1 waiting
+over the new limit: 3 of 2 in use, 1 waiting
 the heavy permit was granted: 2 of 2 in use, 0 waiting
-another program declares 9: refused
+declaring a different limit (9) is rejected
 `,
-  '10-redis-fenced-write.js': `written by the first
-written by the second
-refused: its token is smaller: true
-still by the second
+  '10-redis-fenced-write.js': `written by the first worker
+written by the second worker
+rejected because its token is stale: true
+still written by the second worker
 replies 1,42
 `,
   '11-redis-mirror.js': `cfg:color = blue
--- two keys change at once
+-- two keys change in one transaction
 cfg:color = green
 cfg:size = large
--- while no mirror runs
+-- while no mirror is running
 cfg:color = green
 cfg:size = large
--- and when one runs again
+-- after a new mirror starts
 cfg:size = large
-Redis shows the newest revision: true
+Redis is at the latest revision: true
 `,
   '12-leaving-redlock.js': `held for more than 3 s: true
 held for more than 3 s: true
 already locked
-a token: true
+has a fencing token: true
 moved: a 0 b 3
 `,
-  '13-rolling-reboot.js': `all wait
-host-1 takes no new requests
-host-1 goes down in its boot 1
-host-1 takes requests again, with version 1.2
-host-2 takes no new requests
-host-2 goes down in its boot 1
-host-2 takes requests again, with version 1.2
-host-3 takes no new requests
-host-3 goes down in its boot 1
-host-3 takes requests again, with version 1.2
+  '13-rolling-reboot.js': `all hosts are waiting
+host-1 is drained
+host-1 is rebooting from version 1.1
+host-1 is back in rotation on version 1.2
+host-2 is drained
+host-2 is rebooting from version 1.1
+host-2 is back in rotation on version 1.2
+host-3 is drained
+host-3 is rebooting from version 1.1
+host-3 is back in rotation on version 1.2
 3 slots granted, 3 done, 0 failed
 `,
-  '15-lock-metrics.js': `2 waits, the longest of at least 0.5 s: true
+  '15-lock-metrics.js': `2 waits, the longest took at least 0.5 s: true
 1 { kind: 'mutex', name: 'nightly', outcome: 'timeout' }
 `,
 };

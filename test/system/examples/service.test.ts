@@ -78,7 +78,7 @@ test('a stopping service answers all accepted requests, and closes connections t
     for (;;) answers.push(await order());
   };
   const refused = [1, 2, 3].map(() => assert.rejects(orderUntilRefused()));
-  await replicas.find(/changes/);
+  await replicas.find(/updating/);
   await stop(child, 'SIGINT');
   await Promise.all(refused);
   assert.deepEqual(answers, [200, 200, 200]);
@@ -95,30 +95,30 @@ test('a service finishes its job and its requests after a signal, and only then 
   const order = async (name: string): Promise<number> =>
     (await http(await both.address(name), '/orders/7')).status;
   await Promise.all([both.find(/^one: http/), both.find(/^two: http/)]);
-  const [, name, time = ''] = await both.find(/^(\w+): begins report (.+)$/, both.lines().length);
+  const [, name, time = ''] = await both.find(/^(\w+): starting report (.+)$/, both.lines().length);
   const [old, next] = name === 'one' ? (['one', 'two'] as const) : (['two', 'one'] as const);
   const first = order(old);
-  await both.find(new RegExp(`^${old}: changes`));
+  await both.find(new RegExp(`^${old}: updating`));
   const second = order(next);
   await stop(replicas[old], 'SIGTERM');
   assert.deepEqual(await Promise.all([first, second]), [200, 200]);
-  const [, nextTime = ''] = await both.find(new RegExp(`^${next}: begins report (.+)$`));
+  const [, nextTime = ''] = await both.find(new RegExp(`^${next}: starting report (.+)$`));
   assert.ok(nextTime > time, `${nextTime} after ${time}`);
   const leader = JSON.parse((await http(endpoints[0] ?? '', '/v1/election/report')).body);
   assert.equal(leader.identity, next);
   await stop(replicas[next], 'SIGUSR2');
   const about = (what: string): string[] => both.lines().filter((line) => line.includes(what));
   assert.deepEqual(about('/orders/7'), [
-    `${old}: changes /orders/7`,
-    `${old}: has changed /orders/7`,
-    `${next}: changes /orders/7`,
-    `${next}: has changed /orders/7`,
+    `${old}: updating /orders/7`,
+    `${old}: updated /orders/7`,
+    `${next}: updating /orders/7`,
+    `${next}: updated /orders/7`,
   ]);
   assert.deepEqual(about('report').slice(-4), [
-    `${old}: begins report ${time}`,
-    `${old}: has finished report ${time}`,
-    `${next}: begins report ${nextTime}`,
-    `${next}: has finished report ${nextTime}`,
+    `${old}: starting report ${time}`,
+    `${old}: finished report ${time}`,
+    `${next}: starting report ${nextTime}`,
+    `${next}: finished report ${nextTime}`,
   ]);
   assert.equal(both.errors(), '');
 });

@@ -201,9 +201,9 @@ describe('the set-up of a fleet', { concurrency: 3 }, () => {
     const slips: [object, RegExp][] = [
       [{ notify: undefined }, /missing --notify/],
       [{ notify: `${web.url}/hok` }, /has not accepted a message \(status 404\)/],
-      [{ address: `127.0.0.1:${web.port}` }, /another program uses the port/],
-      [{ address: '192.0.2.1' }, /is not an address of this host/],
-      [{ address: 'https://a' }, /use an IP address or a name/],
+      [{ address: `127.0.0.1:${web.port}` }, /port \d+ is in use by another program/],
+      [{ address: '192.0.2.1' }, /is not one of this host's addresses/],
+      [{ address: 'https://a' }, /must be the host's IP address or hostname/],
     ];
     for (const [slip, message] of slips)
       await assertRefused(host, () => host.init({ ...options, ...slip }), message);
@@ -217,14 +217,14 @@ describe('the set-up of a fleet', { concurrency: 3 }, () => {
     };
     for (const [path, content] of Object.entries(foreign)) {
       write(host.root, { [path]: content });
-      await assertRefused(host, () => host.init(options), /which init has not made/);
+      await assertRefused(host, () => host.init(options), /that init did not create/);
       rmSync(host.path(path));
     }
     // The member cannot create its data directory.
     rmSync(host.path('var'), { recursive: true });
     write(host.root, { 'etc/lockstep/member.yaml': 'data-dir: /var/lib/lockstep' });
     symlinkSync('/proc/none', host.path('var'));
-    await assertRefused(host, () => host.init(options), /does not answer.*its log.*taken back/s);
+    await assertRefused(host, () => host.init(options), /is not responding.*its log.*rolled back/s);
   });
 
   test('init adds only the fleet to a store that exists, and keeps its group and webhook', async (t) => {
@@ -271,8 +271,8 @@ describe('the set-up of a fleet', { concurrency: 3 }, () => {
     const input = readFileSync(new URL('../../../packaging/deb/postrm', import.meta.url));
     const env = { PATH: process.env.PATH, DPKG_ROOT: first.root };
     const said = execFileSync('sh', ['-s', 'purge'], { input, env, encoding: 'utf8' });
-    assert.match(said, /secrets .* remain/);
-    await assertRefused(first, () => first.init(options), /has lost the settings.*begin anew/);
+    assert.match(said, /secrets .* were kept/);
+    await assertRefused(first, () => first.init(options), /no longer contains the settings.*start over/s);
     for (const path of [settings, data]) rmSync(path, { recursive: true });
     await first.init(options);
   });

@@ -37,7 +37,7 @@ test('lockstep serve --check describes a gateway, and warns of variables for mem
   const warnings = stderr.trim().split('\n');
   assert.equal(warnings.length, 2, stderr);
   assert.match(stderr, /LOCKSTEP_DATA_DIR, ETCD_INITIAL_CLUSTER: no effect/);
-  assert.match(stderr, /ETCD_ROOT_PASSWORD has no effect: the upstream cluster/);
+  assert.match(stderr, /ETCD_ROOT_PASSWORD has no effect on a gateway: users are managed by the upstream cluster/);
 });
 
 test('a gateway with invalid settings or files prints the reason and exits with 1', async (t) => {
@@ -46,15 +46,15 @@ test('a gateway with invalid settings or files prints the reason and exits with 
   const text = join(temporaryDirectory(), 'text.pem');
   writeFileSync(text, 'text');
   for (const [args, reason] of [
-    [['--upstream', 'ftp://a:1'], /--upstream is ftp:\/\/a:1; the only valid URLs are/],
+    [['--upstream', 'ftp://a:1'], /--upstream is ftp:\/\/a:1; a URL must be in the form/],
     [[...upstream, '--initial-cluster', 'a=127.0.0.1:1'], /--initial-cluster cannot be combined/],
-    [[...upstream, '--auto-tls'], /--auto-tls creates files in a data directory/],
+    [[...upstream, '--auto-tls'], /--auto-tls needs a data directory/],
     [
       ['--upstream', 'http://a:1', '--upstream-trusted-ca-file', text],
       /http:\/\/a:1 in .* plaintext/,
     ],
     [[...upstream, '--upstream-trusted-ca-file', `${text}x`], /cannot read the .*text\.pemx/],
-    [[...upstream, '--upstream-trusted-ca-file', text], /text\.pem contains no certificate/],
+    [[...upstream, '--upstream-trusted-ca-file', text], /text\.pem does not contain a certificate/],
     [
       [...upstream, '--upstream-cert-file', one.certFile, '--upstream-key-file', other.keyFile],
       /does not match the certificate/,
@@ -83,7 +83,7 @@ test('users of etcd log in at any gateway, and need permission for the receipts 
 
   await using ada = new Client({ endpoints, auth: { name: 'ada', password: 'hers' } });
   const insert = () => ada.txn().do(op.put('config/a', '1')).commit();
-  await assert.rejects(insert(), /permission denied; a role of the user needs "readwrite"/);
+  await assert.rejects(insert(), /permission denied; the user needs a role with "readwrite"/);
   await using root = new Client({ endpoints, auth: { name: 'root', password: 'secret' } });
   const receipts = { prefix: Buffer.from(receiptPrefix, 'latin1') };
   await new Auth(root).grantPermission('app', 'readwrite', receipts);

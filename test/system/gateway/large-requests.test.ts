@@ -56,17 +56,17 @@ test('a gateway with a small heap says that a write has run whose response is to
   );
   t.after(() => [direct.close(), client.close()]);
   for (let at = 0; at < 18; at++) await direct.call(KV.method.put, put(at, 9_000_000));
-  await assert.rejects(client.call(KV.method.range, all), /does not fit in the heap/);
+  await assert.rejects(client.call(KV.method.range, all), /does not fit in the gateway's heap/);
   await assert.rejects(
     client.call(KV.method.deleteRange, { ...all, prevKv: true }),
-    /the request has run/,
+    /the request was executed/,
   );
   assert.equal((await client.call(KV.method.range, all)).kvs.length, 0);
   await using own = new Client({ endpoints: gateway.address, callTimeoutMs: 60_000 });
   const txn = (length) =>
     own.txn({ success: Array.from({ length }, (_, at) => op.put(`${at}`, '')) });
   await txn(125);
-  await assert.rejects(txn(126), { code: 'too_many_operations', message: /by default 125/ });
+  await assert.rejects(txn(126), { code: 'too_many_operations', message: /125 by default/ });
 });
 
 test("a member takes etcd's flags for larger requests, and reads such values after a restart", async (t) => {

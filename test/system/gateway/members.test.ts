@@ -48,9 +48,9 @@ test('a gateway transfers the leadership, and reports members that do not answer
   const [, second] = etcd;
   await second?.kill();
   const fault = await until('the gateway has found the fault', () => memberFaultOf(client));
-  assert.match(fault, /^the member b does not answer at http:.* \(connection refused\)$/);
+  assert.match(fault, /^member b is not responding at http:.* \(connection refused\)$/);
   const { code, stdout } = await lockstep(['health', '--cluster', '--endpoints', endpoints.join()]);
-  assert.match(stdout, /^b is unhealthy: the member b does not answer/m);
+  assert.match(stdout, /^b is unhealthy: member b is not responding/m);
   assert.equal(code, 1);
 });
 
@@ -59,7 +59,7 @@ test('after a drain, a gateway reports a member that has frozen just now', async
   await using client = new Client({ endpoints });
   await until('all members are healthy', async () => (await memberFaultOf(client)) === undefined);
   etcd[2]?.pause();
-  assert.match((await memberFaultOf(client, {}, 'b')) ?? '', /does not answer|do not answer/);
+  assert.match((await memberFaultOf(client, {}, 'b')) ?? '', /is not responding|do not answer/);
   etcd[2]?.resume();
 });
 

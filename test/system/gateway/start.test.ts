@@ -43,7 +43,7 @@ describe('a gateway', { skip, concurrency: 2 }, () => {
     const gateway = await startGateway(t, [`http://127.0.0.1:${unused}`, `http://${etcd.address}`]);
     const refused = [`127.0.0.1:${unused}`, etcd.address].map((at) => `${at}: connection refused`);
     await gateway.program.said(
-      new RegExp(`no member of the cluster answers: ${refused.join('; ')}`),
+      new RegExp(`cannot reach any member of the upstream cluster: ${refused.join('; ')}`),
     );
     await etcd.run();
     await gateway.ready();
@@ -60,7 +60,7 @@ describe('a gateway', { skip, concurrency: 2 }, () => {
     await client.put('a/1', '');
     await own.kill();
     const waiting = client.put('a/2', '', { timeoutMs: 60_000 });
-    await gateway.program.said(new RegExp(`${foreign.address} belongs to another cluster, \\d+`));
+    await gateway.program.said(new RegExp(`${foreign.address} because it belongs to a different cluster \\(\\d+\\)`));
     await own.run();
     await waiting;
     for (const [{ address }, keys] of [
@@ -119,7 +119,7 @@ describe('a gateway', { skip, concurrency: 2 }, () => {
       [[...trusting, ...certified(foreign)], /TLS: .*certificate/],
     ] as const) {
       const gateway = await startGateway(t, [`https://${etcd.address}`], flags);
-      const [sentence] = await gateway.program.said(/no member of the cluster answers: .*/);
+      const [sentence] = await gateway.program.said(/cannot reach any member of the upstream cluster: .*/);
       t.diagnostic(sentence);
       assert.match(sentence, reason);
       assert.ok(sentence.includes(etcd.address));
@@ -130,7 +130,7 @@ describe('a gateway', { skip, concurrency: 2 }, () => {
       [`https://${etcd.address}`],
       [...trusting, ...certified(foreign)],
     );
-    await gateway.program.said(/no member of the cluster answers/);
+    await gateway.program.said(/cannot reach any member of the upstream cluster/);
     writeFileSync(foreign.certFile, own.cert);
     writeFileSync(foreign.keyFile, own.key);
     await gateway.ready();

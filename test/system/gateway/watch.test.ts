@@ -205,7 +205,7 @@ test('a limit of etcd on concurrent streams silences no watch', { skip }, async 
   for (const client of clients) await client.watch(0);
   const areOpen = async (): Promise<boolean> => scene.watches.counts().upstream === clients.length;
   await until('etcd has all watches', areOpen, scene);
-  const refusal = { code: 'too_many_requests', message: /raise its limit/ };
+  const refusal = { code: 'too_many_requests', message: /raise the limit/ };
   await assert.rejects(watcherOf(32).watch(0), refusal);
   const other = watcherOf(0);
   await other.watch(0);

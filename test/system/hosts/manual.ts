@@ -7,8 +7,8 @@ import type { Guest } from './guest.ts';
 import { outside } from './network.ts';
 
 const recipe = 'docs/reboots/load-balancers.md: Web servers behind HAProxy';
-const recipeForHttp = 'docs/reboots/load-balancers.md: Balancers that ask by HTTP';
-const installation = 'docs/reference/reboots.md: Install the agent by hand';
+const recipeForHttp = 'docs/reboots/load-balancers.md: Load balancers with HTTP health checks';
+const installation = 'docs/reference/reboots.md: Install the agent manually';
 
 export const endpoint = `${outside}:2379`;
 

@@ -114,7 +114,7 @@ describe('lockstep lock', { concurrency: 3 }, () => {
       assert.match(program.stdout, /signalled\n/);
       assert.match(
         program.stderr,
-        /^lockstep: the lock is lost: .* not renewed in time; terminating the command/m,
+        /^lockstep: the lock was lost: .* not renewed in time; terminating the command/m,
       );
       await groupIsGone(pid);
       const lastRanAt = statSync(beat).mtimeMs;
@@ -123,7 +123,7 @@ describe('lockstep lock', { concurrency: 3 }, () => {
       assert.ok(overlapMs < 0, `the command ran beside the next holder for ${overlapMs} ms`);
     }
     // The grace period is shorter by the time that the timer was late.
-    const graceMs = Number(/killing it after (\d+) ms\n/.exec(both[0].program.stderr)?.[1]);
+    const graceMs = Number(/killed after (\d+) ms\)\n/.exec(both[0].program.stderr)?.[1]);
     assert.ok(graceMs <= 800, both[0].program.stderr);
   });
 
@@ -135,7 +135,7 @@ describe('lockstep lock', { concurrency: 3 }, () => {
     assert.ok(isRunning(pid));
     stopped.kill('SIGCONT');
     assert.equal((await stopped.ended()).code, 122, stopped.describe());
-    assert.match(stopped.stderr, /the lock is lost: .*; killing the command\n$/);
+    assert.match(stopped.stderr, /the lock was lost: .*; killing the command\n$/);
     assert.doesNotMatch(stopped.stdout, /signalled/);
     await groupIsGone(pid);
   });

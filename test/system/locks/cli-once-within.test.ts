@@ -38,7 +38,7 @@ describe('a command under cron', () => {
     assert.deepEqual([exitCode, stderr], [0, '']);
     assert.match(
       (await member.at('jobs', name)).stdout.toString(),
-      /succeeded +run 1.*told to stop/,
+      /succeeded +run 1.*signaled to stop/,
     );
   });
 
@@ -60,7 +60,7 @@ describe('a command under cron', () => {
   ]) {
     test(`${words.join(' ')} waits for a store that is down at the start`, async (t) => {
       const [running, proxy] = await inOutage(t, words);
-      await running.said('no member answers; still waiting');
+      await running.said('no member is responding; still waiting');
       proxy.restore();
       assert.equal((await running.done).exitCode, 3);
     });
@@ -70,7 +70,7 @@ describe('a command under cron', () => {
     const [running] = await inOutage(t, ['lock', 'e', '--once-within', '2s', '--wait', '1h']);
     const { exitCode, stderr } = await running.done;
     assert.equal(exitCode, 125);
-    assert.match(stderr, /no member answers.*the command was not run/s);
+    assert.match(stderr, /no member is responding.*the command was not run/s);
   });
 
   test('a host that gets the lock late skips a command whose start it has not seen', async () => {
@@ -93,7 +93,7 @@ describe('a command under cron', () => {
       const name = `f${minutesAgo}`;
       const words = ['lock', name, '--once-within', '10m'];
       const [running, proxy] = await inOutage(t, words);
-      await running.said('no member answers; still waiting');
+      await running.said('no member is responding; still waiting');
       await member.at(...words, '--', 'true');
       await member.client.delete(`${name}.once/start`);
       const { value } = await member.client.get(`${name}.once/runs`);

@@ -214,7 +214,7 @@ describe('without proof that the work has ended, the TTL applies', { concurrency
       const witness = start(name, holder(name));
       await witness.seesWork();
       witness.holder.kill('SIGKILL');
-      await witness.holder.said(/only after their TTL: its process \d+ may still run/);
+      await witness.holder.said(/until their TTL expires: its process \d+ may still be running/);
       await witness.seesWork();
       assert.ok(await isHeld(name));
     });
@@ -233,7 +233,7 @@ describe('without proof that the work has ended, the TTL applies', { concurrency
       new Worker(${JSON.stringify(thread)}, { eval: true, workerData: { endpoints, lease, name } });
       await work(new AbortController());`;
     const { holder } = start(name, nodeHolder(body));
-    await holder.said(/the process itself may still run/).finally(() => holder.kill('SIGKILL'));
+    await holder.said(/the process itself may still be running/).finally(() => holder.kill('SIGKILL'));
     assert.ok(await isHeld(name));
   });
 });
@@ -335,5 +335,5 @@ test('releaseOnDeath works from the packed package, and is refused in a bundle',
   const outfile = join(cwd, 'bundle.cjs');
   const entryPoints = [join(cwd, 'holder.cjs')];
   await build({ entryPoints, outfile, bundle: true, platform: 'node', logLevel: 'error' });
-  await assert.rejects(run(process.execPath, [outfile]), /releaseOnDeath cannot find its program/);
+  await assert.rejects(run(process.execPath, [outfile]), /releaseOnDeath cannot find its helper script/);
 });

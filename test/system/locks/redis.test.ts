@@ -153,7 +153,7 @@ describe('a mirror', {
     server.resume();
     await mirror.waitFor(client.seenRevision, { timeoutMs: 20_000 });
     assert.deepEqual(await shown(), { b: '3' });
-    assert.match(`${mirror.lastError}`, /did not answer within 500 ms/);
+    assert.match(`${mirror.lastError}`, /did not respond within 500 ms/);
   });
 
   test('deletes keys that were deleted in the store while Redis was paused', async (t) => {

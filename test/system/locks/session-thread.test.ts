@@ -82,7 +82,7 @@ await client.close();
 
 test('a holder with a worker learns that its lock was freed, although its event loop is blocked', async (t) => {
   assert.deepEqual(await resultOf(t, freedProgram), {
-    error: 'the lock is lost: ann has freed it, while the task ran under it',
+    error: 'the lock was lost: it was forcibly released by ann (while the task was running)',
     other: 'held',
   });
 });

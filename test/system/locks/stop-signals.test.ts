@@ -117,7 +117,7 @@ test('closeOnSignals', async (t) => {
       throw new Error('no database');`;
     const { errors, ...outcome } = await stopped(t, program);
     assert.deepEqual(outcome, { end: 1, lines: clean.lines, isFree: true });
-    assert.match(errors, /before has failed: Error: no server/);
+    assert.match(errors, /"before" hook failed: Error: no server/);
     assert.match(errors, /Error: no database/);
   });
 
@@ -129,9 +129,9 @@ test('closeOnSignals', async (t) => {
       log('began');`;
     const { errors, ...outcome } = await stopped(t, program);
     assert.deepEqual(outcome, { end: 1, lines: ['began'], isFree: false });
-    assert.match(errors, /before did not end within 100 ms.*is cut off.*after did not end/s);
-    assert.match(errors, /the work under "ends a process that hangs.*" did not end within drainMs/);
-    assert.doesNotMatch(errors, /something else/);
+    assert.match(errors, /"before" hook did not finish within 100 ms.*will be interrupted.*"after" hook did not finish/s);
+    assert.match(errors, /the task holding "ends a process that hangs.*" did not finish within drainMs/);
+    assert.doesNotMatch(errors, /other code is exiting/);
   });
 
   await t.test('gives work all of drainMs if before closes the client itself', async (t) => {
@@ -169,8 +169,8 @@ test('closeOnSignals', async (t) => {
       new PeriodicJob(client, 'idle', { cron: '0 0 29 2 *', task: hang }).run();
       await new PeriodicJob(client, 'mail', { everyMs: 50, task: () => hang(log('began')) }).run();`;
     const { end, errors } = await stopped(t, program);
-    const work = 'the work under "import", run 1 of "mail", the work under "held"';
-    const line = `closeOnSignals(): something else ends the process, and cuts off ${work}\n`;
+    const work = 'the task holding "import", run 1 of "mail", the task holding "held"';
+    const line = `closeOnSignals(): other code is exiting the process, which interrupts ${work}\n`;
     assert.deepEqual([end, errors], [0, line]);
   });
 
@@ -190,7 +190,7 @@ test('closeOnSignals', async (t) => {
   }
 
   await t.test('closes the database of Fastify after the work, as the manual shows', async (t) => {
-    const [example] = codeOf('docs/guide/graceful-shutdown.md: A web service', 'ts');
+    const [example] = codeOf('docs/guide/graceful-shutdown.md: Shut down an HTTP server', 'ts');
     const program = `
       ${/^function closeServer.*?^}/ms.exec(example)?.[0].replace(': Server', '')}
       const { default: fastify } = await import('fastify');

@@ -14,7 +14,7 @@ import { http, Program, temporaryDirectory, until } from '../../support/processe
 
 /** Commands that run until Ctrl-C, and the output that shows that they have started. */
 const longRunning: readonly (readonly [line: RegExp, startedOutput: RegExp])[] = [
-  [/^lockstep serve/, /serves clients at/],
+  [/^lockstep serve/, /is serving clients on/],
   [/^lockstep dev/, /The cluster is up/],
   [/^lockstep reboot serve/, /serves FleetLock at http/],
   [/^lockstep watch|^lockstep get .*--watch$/, /config\/\w|hello/],
@@ -155,12 +155,12 @@ describe('the examples of the help texts', () => {
     if (verb === 'reboot join') return assert.match(stderr, /neither a token, .* nor a file/);
     // The cluster is younger than the time of this example.
     if (verb === 'revert' && line.includes('--at')) {
-      assert.match(stderr, /^lockstep: no such key existed at that time.*\n$/);
+      assert.match(stderr, /^lockstep: no matching keys existed at that time.*\n$/);
       return assert.equal(exitCode, 0);
     }
     // Earlier examples have written keys outside the prefix.
     if (verb === 'migrate' && line.includes('--to')) {
-      assert.match(stderr, /^lockstep: the keys outside the prefix lose their history.*\n$/);
+      assert.match(stderr, /^lockstep: keys outside the prefix will also lose their history.*\n$/);
       return assert.equal(exitCode, 0);
     }
     // These examples run while authentication is disabled.

@@ -69,7 +69,7 @@ describe('the manual', { concurrency: 2 }, () => {
     'changes the members of a cluster',
     [
       `${clusters}: Add, move or remove a member`,
-      `${clusters}: Move the leader`,
+      `${clusters}: Transfer leadership`,
       `${clusters}: Replace a member`,
       threeMembers,
     ],
@@ -79,7 +79,7 @@ describe('the manual', { concurrency: 2 }, () => {
       const added = await addMember(shell, add, 'added');
       for (const command of later) await until(command, () => shell.run(command));
       await added.stop('SIGKILL');
-      assert.match(await shell.run(commandsOf(leader)[0]), /leadership moved to b/);
+      assert.match(await shell.run(commandsOf(leader)[0]), /leadership transferred to b/);
       await addMember(shell, commandsOf(replacement)[0], 'replacement');
       assert.equal(await b?.exit, '1');
     },
@@ -88,9 +88,9 @@ describe('the manual', { concurrency: 2 }, () => {
   scene(
     'runs the jobs of crontabs, and recovers from the last member',
     [
-      'docs/guide/scheduled-jobs.md: With cron',
-      'docs/operate/backup.md: Save snapshots on a schedule',
-      `${clusters}: Two of three members are lost`,
+      'docs/guide/scheduled-jobs.md: Run a cron job on one host',
+      'docs/operate/backup.md: Schedule backups',
+      `${clusters}: Rebuild from a surviving member`,
     ],
     async (shell, jobs, backups, recovery) => {
       const members = await startThree(shell);
@@ -127,7 +127,7 @@ describe('the manual', { concurrency: 2 }, () => {
 
   scene(
     'shows who holds a lock and who leads',
-    ['docs/guide/locks.md: Who holds a lock', 'docs/guide/leader-election.md: Find the leader'],
+    ['docs/guide/locks.md: See who holds a lock', 'docs/guide/leader-election.md: Find the leader'],
     async (shell, locks, elections) => {
       await shell.serve();
       for (const [command, inspect] of [
@@ -151,13 +151,13 @@ describe('the manual', { concurrency: 2 }, () => {
 
   scene(
     'frees a stuck lock, and pauses a job',
-    ['docs/guide/locks.md: Free a stuck lock', 'docs/guide/scheduled-jobs.md: Pause a job'],
+    ['docs/guide/locks.md: Release a stuck lock', 'docs/guide/scheduled-jobs.md: Pause or trigger a job'],
     async (shell, locks, jobs) => {
       await shell.serve();
       await shell.start('lockstep lock nightly --identity web-1').said(/\//);
       const [, token] = /token (\d+)/.exec(await shell.run('lockstep inspect lock nightly')) ?? [];
       const freed = await shell.run(`${commandsOf(locks)[0]} --holder ${token} --yes`);
-      assert.match(freed, /has stopped, and holds the lock no more/);
+      assert.match(freed, /has stopped and no longer holds the lock/);
       await shell.run('lockstep put nightly.last-run {}');
       const shown = codeOf(jobs)[0].replace(/^\$.*\n/gm, '');
       assert.equal(await shell.run(commandsOf(jobs).join('\n')), shown);
@@ -167,14 +167,14 @@ describe('the manual', { concurrency: 2 }, () => {
   scene('holds a lock from the program in the README', [], async (shell) => {
     await shell.serve();
     await shell.run(`mkdir node_modules; ln -s '${root}' node_modules/lockstep`);
-    writeFileSync(`${shell.folder}/job.mjs`, codeOf('README.md: Four uses', 'ts')[0]);
+    writeFileSync(`${shell.folder}/job.mjs`, codeOf('README.md: Take a distributed lock', 'ts')[0]);
     assert.match(await shell.run(`'${process.execPath}' job.mjs`), /fencing token \d+\n$/);
   });
 
   scene('takes the same lock before and after the move from Redlock', [], async (shell) => {
     await shell.serve();
     await shell.run(`mkdir node_modules; ln -s '${root}' node_modules/lockstep`);
-    const programs = codeOf('docs/extras/redlock.md: From `using` to `mutex.run`', 'ts');
+    const programs = codeOf('docs/extras/redlock.md: Replace `using` with `mutex.run`', 'ts');
     const start = (code: string, at: number): Running => {
       writeFileSync(`${shell.folder}/${at}.mjs`, code);
       return shell.start(`'${process.execPath}' ${at}.mjs`);
@@ -191,7 +191,7 @@ describe('the manual', { concurrency: 2 }, () => {
 
   scene(
     'lets the user of a subfolder read the types of the document',
-    ['docs/extras/documents.md: Rights on a part of a document'],
+    ['docs/extras/documents.md: Permissions for subfolders'],
     async (shell, rights) => {
       await shell.serve();
       await shell.run(`echo '{"db": {"pin": "1234"}}' | lockstep import - app/ --format json --yes
@@ -208,9 +208,9 @@ describe('the manual', { concurrency: 2 }, () => {
   scene(
     'starts a member from a file, frees its quota, and sets a new password of root',
     [
-      'docs/operate/configuration.md: Configuration',
-      'docs/operate/monitoring.md: The quota',
-      `${security}: A forgotten password of root`,
+      'docs/operate/configuration.md: Configuration and sizing',
+      'docs/operate/monitoring.md: Memory quota',
+      `${security}: Reset the root password`,
     ],
     async (shell, configuration, quota, forgotten) => {
       const [settings] = codeOf(configuration, 'yaml');
@@ -234,7 +234,7 @@ describe('the manual', { concurrency: 2 }, () => {
 
   scene(
     'connects with TLS, and as the user of a certificate',
-    [`${security}: TLS`, `${security}: Certificates as identity`],
+    [`${security}: TLS`, `${security}: Client certificates`],
     async (shell, tls, identity) => {
       const [, serve] = codeOf(tls, 'sh');
       await shell.run('lockstep certs dev --client worker');
@@ -258,7 +258,7 @@ describe('the manual', { concurrency: 2 }, () => {
     },
   );
 
-  scene('signs login tokens with a key', [`${security}: Login tokens`], async (shell, tokens) => {
+  scene('signs login tokens with a key', [`${security}: Auth tokens and JWT`], async (shell, tokens) => {
     await shell.run(
       'openssl genrsa -out jwt.key 2048; openssl rsa -in jwt.key -pubout -out jwt.pub',
     );
@@ -271,10 +271,10 @@ describe('the manual', { concurrency: 2 }, () => {
   scene(
     'runs a gateway to an etcd, and restores a snapshot of that etcd',
     [
-      'docs/operate/gateway.md: Gateway to an etcd cluster',
-      `${fromEtcd}: Restore a snapshot of an etcd`,
-      `${fromEtcd}: The settings of etcd`,
-      'docs/extras/fleetlock.md: Replace airlock or locksmith',
+      'docs/operate/gateway.md: Use an existing etcd cluster',
+      `${fromEtcd}: Restore an etcd snapshot`,
+      `${fromEtcd}: Reuse your etcd configuration`,
+      'docs/extras/fleetlock.md: Migrate from airlock or locksmith',
     ],
     async (shell, gateway, snapshot, settings, airlock) => {
       const urls = ['listen-client', 'advertise-client'].map(
@@ -326,12 +326,12 @@ describe('the manual', { concurrency: 2 }, () => {
 /** Sections whose commands no scene types. `cli/test/suggestions.test.ts` still checks their options. */
 const notTyped: readonly (readonly [section: RegExp, why: string])[] = [
   [
-    /^docs\/reboots\/(set-up\.md|overview\.md: (Set up a fleet|Try it))/,
+    /^docs\/reboots\/(managing-hosts\.md|rolling-reboots\.md: (Set up a fleet|Try it))/,
     'the tests of the set-up and the check on real kernels run these',
   ],
   [/^docs\/operate\/install\.md/, 'installs packages'],
   [
-    /^docs\/operate\/(production\.md|backup\.md: Restore|security\.md: Use your own CA)/,
+    /^docs\/operate\/(production\.md|backup\.md: (Restore a|Disaster)|security\.md: Use your own CA)/,
     'production.test.ts types them',
   ],
   [/^docs\/reboots\/(agent|updates)\.md/, 'needs systemd'],

@@ -98,7 +98,7 @@ export class Shell {
   async serve(command = 'lockstep serve', variables: Variables = {}): Promise<Running> {
     const listen = /--listen |--config/.test(command) ? '' : this.translate('127.0.0.1:2379');
     const running = this.start(command, { LOCKSTEP_LISTEN: listen, ...variables });
-    await running.said(/serves clients at/);
+    await running.said(/is serving clients on/);
     return running;
   }
 

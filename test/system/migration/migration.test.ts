@@ -121,7 +121,7 @@ describe('a migration', { skip }, () => {
     const variables = { LOCKSTEP_ENDPOINTS: cluster.endpoints.join(',') };
     const { code, stdout, stderr } = await lockstep(args, { variables });
     assert.deepEqual([code, stderr], [0, '']);
-    assert.match(stdout, /; 2 leases came along/);
+    assert.match(stdout, /, with 2 leases copied/);
     assert.ok((await timeOf(ours, '11')).left < 10);
     assert.equal((await timeOf(ours, '12')).granted, 3_600);
     assert.deepEqual(await contentOf(ours), await contentOf(theirs));
@@ -188,6 +188,6 @@ describe('a migration', { skip }, () => {
     const done = await type('reader:theirs');
     assert.equal(done.code, 0);
     assert.equal(done.stderr, '');
-    assert.match(done.stdout, /Done: both sides have the same 1 key,/);
+    assert.match(done.stdout, /Done: both sides have the same 1 key as of/);
   });
 });

@@ -26,13 +26,13 @@ test('a migration refuses a target with keys under the prefix, and overwrites th
   await target.client.put('app/b', 'its own');
   await assert.rejects(
     migrated(source, target),
-    /the target has keys under this prefix, such as "app\/b": .* add --overwrite/,
+    /the target already has keys under this prefix, such as "app\/b", .* pass --overwrite/,
   );
   assert.equal((await target.client.range({ prefix: '' })).count, 1, 'the target is unchanged');
   await migrated(source, target, { overwrite: true });
   await assertAlike(source, target);
   // After the cut-over, the keys at the target no longer belong to the migration.
-  await assert.rejects(migrated(source, target), /the target has keys under this prefix/);
+  await assert.rejects(migrated(source, target), /the target already has keys under this prefix/);
 });
 
 test('a migration refuses the same cluster as source and target', async (t) => {
@@ -48,7 +48,7 @@ test('a migration stops if another client writes at the target before the cut-ov
   await first.reported('caught up');
   await target.client.put('other/a', 'outside the prefix');
   await target.client.put('app/a', 'too early');
-  const tooEarly = /another client writes to the target: "app\/a" at revision \d+/;
+  const tooEarly = /another client is writing to the target \("app\/a" at revision \d+/;
   await assert.rejects(first.result, tooEarly);
   await migrated(source, target, { overwrite: true });
   await assertAlike(source, target);
@@ -58,7 +58,7 @@ test('a migration stops if another client writes at the target before the cut-ov
   second.migration.stop();
   await assert.rejects(second.result, /interrupted/);
   await target.client.put('app/b', 'between two runs');
-  await assert.rejects(migrated(source, target), /another client writes to the target: "app\/b"/);
+  await assert.rejects(migrated(source, target), /another client is writing to the target \("app\/b"/);
 });
 
 test('a migration detects writes at the target that were compacted', async (t) => {
@@ -70,7 +70,7 @@ test('a migration detects writes at the target that were compacted', async (t) =
   await assert.rejects(first.result, /interrupted/);
   const live = await target.client.put('app/a', 'live');
   await target.client.compact(live.header.revision);
-  const refused = /another client writes to the target: "app\/a" at revision \d+/;
+  const refused = /another client is writing to the target \("app\/a" at revision \d+/;
   await assert.rejects(migrated(source, target), refused);
   assert.equal((await target.client.get('app/a'))?.value, 'live');
   await migrated(source, target, { overwrite: true });
@@ -86,7 +86,7 @@ test('a migration detects writes at the target that were compacted', async (t) =
   await target.client.compact(header.revision);
   target.proxy.cut();
   target.proxy.restore();
-  await assert.rejects(third.result, /another client writes to the target: "app\/b"/);
+  await assert.rejects(third.result, /another client is writing to the target \("app\/b"/);
   assert.equal((await target.client.get('app/b'))?.value, 'live');
 });
 
@@ -242,14 +242,14 @@ test('a migration refuses held locks and names them, at the start and at the cut
   const first = await lock(source.client, 'app/nightly');
   await assert.rejects(
     migrated(source, target),
-    new RegExp(`locks at the source are held .*: ${first}\\.`),
+    new RegExp(`locks on the source are held .*: ${first}\\.`),
   );
   assert.equal((await target.client.range({ prefix: '' })).count, 0);
   await source.client.delete({ key: first });
   const run = new MigrationRun(source, target);
   await run.reported('caught up');
   const second = await lock(source.client, 'app/nightly');
-  await assert.rejects(run.finish(), new RegExp(`locks at the source are held .*: ${second}\\.`));
+  await assert.rejects(run.finish(), new RegExp(`locks on the source are held .*: ${second}\\.`));
   await source.client.delete({ key: second });
   await migrated(source, target);
   await assertAlike(source, target);
@@ -289,7 +289,7 @@ test('a migration does not cut over while clients write at the source', async (t
   })();
   const run = new MigrationRun(source, target);
   await run.reported('caught up');
-  await assert.rejects(run.finish(), /clients still write to the source: .* Stop them/);
+  await assert.rejects(run.finish(), /clients are still writing to the source .* Stop them/);
   isWriting = false;
   await writing;
   await migrated(source, target);
@@ -313,7 +313,7 @@ test('lockstep migrate prints its events as JSON with -w json, and exits with 2 
   source.proxy.close();
   const silent = await type(address, '300ms');
   assert.equal(silent.exitCode, 2);
-  const says = `lockstep: the source does not answer at ${address} (connection refused)\n`;
+  const says = `lockstep: cannot reach the source at ${address} (connection refused)\n`;
   assert.equal(silent.stderr, says);
 });
 
@@ -331,11 +331,11 @@ test('lockstep migrate cuts over on Ctrl-C and stops on SIGTERM', async (t) => {
   };
   const terminated = await stopped('SIGTERM');
   assert.equal(terminated.exitCode, 1);
-  assert.match(terminated.stderr, /interrupted: run it again to continue/);
-  assert.doesNotMatch(terminated.stdout.toString(), /Done|does not answer/);
+  assert.match(terminated.stderr, /interrupted; run it again to resume/);
+  assert.doesNotMatch(terminated.stdout.toString(), /Done|cannot reach/);
   const ended = await stopped('SIGINT');
   assert.equal(ended.exitCode, 0);
-  assert.match(ended.stdout.toString(), /Done: both sides have the same 1 key,/);
+  assert.match(ended.stdout.toString(), /Done: both sides have the same 1 key as of/);
 });
 
 for (const [title, flag, clusterVersionMax] of [
@@ -358,7 +358,7 @@ for (const [title, flag, clusterVersionMax] of [
     assert.equal((await target.client.get('other', { revision }))?.value, 'old');
     const inScript = await lockstep(words);
     assert.equal(inScript.exitCode, 0);
-    assert.match(inScript.stderr, /lose their history too; --lower-revision keeps it/);
+    assert.match(inScript.stderr, /lose their history on the target; use --lower-revision to keep it/);
   });
 }
 

@@ -29,15 +29,15 @@ test('lockstep migrate names the side that denies permission, and the flag for i
   );
   assert.match(
     await type('--to', '--etcd-user', 'app:wrong'),
-    /the target refuses: .*\n {2}the user name or password of --etcd-user is wrong/,
+    /the target rejected the request: .*\n {2}the username or password in --etcd-user is incorrect/,
   );
   assert.match(
     await type('--to', '--user', 'app:secret'),
-    /the source refuses: .*denied\n {2}.* requires a user that can read all keys .*: set --user/,
+    /the source refuses: .*denied\n {2}.* requires a user with read access to all keys .*: set --user/,
   );
   assert.match(
     await type('--from', '--user', 'app:secret'),
-    /the target refuses: .*denied\n {2}.* requires a user with the role root: set --user/,
+    /the target rejected the request: .*denied\n {2}.* requires a user with the root role: set --user/,
   );
 });
 
@@ -52,7 +52,7 @@ for (const size of [1_600_000, 3_000_000]) {
     });
     await assert.rejects(
       migrated(source, target),
-      /"app\/large" is too large for the target: its value has 1572000 bytes/,
+      /"app\/large" is too large for the target \(its value is 1572000 bytes/,
     );
   });
 }

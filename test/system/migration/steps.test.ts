@@ -153,7 +153,7 @@ test('a migration that was interrupted continues, and recognises its own keys at
   const first = new MigrationRun(source, target);
   await first.reported('caught up');
   first.migration.stop();
-  await assert.rejects(first.result, /interrupted: run it again to continue/);
+  await assert.rejects(first.result, /interrupted; run it again to resume/);
   await source.client.delete({ key: 'app/7' });
   await source.client.put('app/8', '2');
   // The value is unchanged, but the key now has a lease.
@@ -176,6 +176,6 @@ test('a migration stops if another migration writes the same keys', async (t) =>
   const ends = await Promise.allSettled([first.finish(), second.finish()]);
   const reasons = ends.flatMap((end) => (end.status === 'rejected' ? [String(end.reason)] : []));
   assert.equal(reasons.length, 1, reasons.join('\n'));
-  assert.match(reasons[0] ?? '', /another migration writes the same keys at the target/);
+  assert.match(reasons[0] ?? '', /another migration is writing the same keys to the target/);
   await assertAlike(source, target);
 });

@@ -78,7 +78,7 @@ test('a member that waits for the others logs which ones it cannot reach, and wh
   member.start();
   const { reason } = await line(member, 'no_leader', { level: 'warn' });
   for (const other of [second, third]) {
-    const text = `no link to ${other?.name} at ${other?.peerAddress}: connection refused`;
+    const text = `not connected to ${other?.name} at ${other?.peerAddress}: connection refused`;
     assert.ok(String(reason).includes(text), String(reason));
   }
 });

@@ -30,14 +30,14 @@ describe('snapshot restore refuses', () => {
     };
     assert.match(
       await refusal(bytes.subarray(0, -512)),
-      /damaged\.snap is not a complete .* at offset \d+, .*truncated/,
+      /damaged\.snap is not a valid .* at offset \d+, .*truncated/,
     );
     assert.match(await refusal(bytes.subarray(0, 300)), /at offset \d+, .*truncated/);
     const flipped = Buffer.from(bytes);
     flipped[500] = (flipped[500] ?? 0) ^ 4;
     assert.match(
       await refusal(flipped),
-      /damaged\.snap is not a complete .* at offset \d+, a checksum does not match/,
+      /damaged\.snap is not a valid .* at offset \d+, a checksum does not match/,
     );
     assert.match(await refusal(Buffer.from('no snapshot')), /may not be a Lockstep snapshot/);
   });
@@ -49,7 +49,7 @@ describe('snapshot restore refuses', () => {
     assert.equal(over.code, 1);
     assert.match(
       over.stderr,
-      /is not empty \(it contains .*\): restore a snapshot into a new directory/,
+      /is not empty \(it contains .*\), and a snapshot must be restored into a new directory/,
     );
     const target = ['--data-dir', join(directory, 'target')];
     const list = ['--initial-cluster', 'a=127.0.0.1:1,b=127.0.0.1:2,c=127.0.0.1:3'];
@@ -63,7 +63,7 @@ describe('snapshot restore refuses', () => {
       'd',
     ]);
     assert.equal(unknown.code, 1);
-    assert.match(unknown.stderr, /--initial-cluster does not name this member: --name is "d"/);
+    assert.match(unknown.stderr, /--initial-cluster does not include this member: --name is "d"/);
     const bump = await offline(['snapshot', 'restore', file, ...target, '--bump-revision', '-4']);
     assert.match(
       bump.stderr,

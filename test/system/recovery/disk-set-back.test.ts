@@ -58,7 +58,7 @@ test('a member whose data directory was set back gets the lost entries again, an
   await restart(member);
   await cluster.caughtUp();
   const { errors } = await leader.status();
-  assert.match(errors.join(), new RegExp(`${member.name} has lost the entries \\d+ to \\d+`));
+  assert.match(errors.join(), new RegExp(`${member.name} lost log entries \\d+ to \\d+`));
   assert.equal(await run([member], 'get', 'key-', '--prefix', '--count-only'), '5\n');
 });
 
@@ -85,7 +85,7 @@ test('a member with writes that the others have lost stops, lists them, and join
   assert.match(holder.program.stderr, new RegExp(`lockstep member replace ${holder.name}`));
   const others = [victim, away];
   const { errors } = await away.status();
-  assert.match(errors.join(), new RegExp(`alarm corrupt of member ${holder.name}: `));
+  assert.match(errors.join(), new RegExp(`corrupt alarm on member ${holder.name}: `));
   assert.equal((await http(away.address, '/readyz')).status, 200);
 
   const { dataDir } = holder.plan;
@@ -98,7 +98,7 @@ test('a member with writes that the others have lost stops, lists them, and join
   holder.start();
   await until(
     'the member has joined as a new one',
-    async () => holder.program.stdout.includes('joins as a new member'),
+    async () => holder.program.stdout.includes('joining as a new member'),
     cluster,
   );
   await holder.ready();
@@ -164,7 +164,7 @@ test('a member with readable files also joins again by itself after it was repla
     run(cluster.others(member), 'member', 'replace', member.name),
   );
   member.start();
-  await member.program.said(/joins as a new member/);
+  await member.program.said(/joining as a new member/);
   await until(
     'the new member votes',
     async () => (await run([leader], 'member', 'list')).trim().split('\n').length === 3,

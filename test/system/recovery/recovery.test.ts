@@ -20,7 +20,7 @@ test('one member continues with all its data after a lost quorum, and the old me
   const [one, other] = cluster.others(leader);
   assert.ok(one !== undefined && other !== undefined);
   const [look = '', confirm = ''] = commandsOf(
-    'docs/operate/clusters.md: Two of three members are lost',
+    'docs/operate/clusters.md: Rebuild from a surviving member',
   );
   const place = dirname(one.plan.dataDir);
   const typed = { './a': `./${one.name}` };
@@ -35,9 +35,9 @@ test('one member continues with all its data after a lost quorum, and the old me
   assert.equal(looked.code, 1);
   assert.match(
     looked.stdout,
-    new RegExp(`Member "${one.name}" of a, b, c has 51 keys at revision ${before.header.revision}`),
+    new RegExp(`Member "${one.name}" \\(cluster members: a, b, c\\) has 51 keys at revision ${before.header.revision}`),
   );
-  assert.match(looked.stdout, /add --yes/);
+  assert.match(looked.stdout, /Add --yes/);
   const kept = join(one.plan.dataDir, 'old');
   assert.equal(existsSync(kept), false);
   const confirmed = await typeCommand(confirm, place, typed);
@@ -67,7 +67,7 @@ test('one member continues with all its data after a lost quorum, and the old me
   other.start();
   leader.start();
   for (const old of [other, leader]) {
-    await old.program.said(/has the data of a cluster that was replaced/);
+    await old.program.said(/has data from a cluster that has been replaced/);
     await until('the old member has exited', () => !old.isRunning);
   }
   assert.equal((await alone.status()).leaderId, (await alone.status()).header.memberId);

@@ -42,6 +42,6 @@ test('a member that was restored alone does not start as one of three', async (t
   const member = new MemberProcess({ ...plan, dataDir });
   t.after(() => member.kill());
   member.start();
-  await member.program.said(/restored as a cluster of one member, but initial-cluster names 3/);
+  await member.program.said(/restored as a single-member cluster, but initial-cluster lists 3/);
   await until('the member has exited', () => !member.isRunning);
 });

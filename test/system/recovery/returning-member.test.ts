@@ -120,7 +120,7 @@ describe('a member that starts with its old files', () => {
     const [, a, b, c] = await stoppedPair(t);
     await serve(c);
     await a.restoreAndServe(await c.save());
-    await assert.rejects(b.start(), /a cluster that was replaced/);
+    await assert.rejects(b.start(), /a cluster that has been replaced/);
   });
 
   test('stops if its fellow was restored from a snapshot that names no cluster, as those of etcd', async (t) => {
@@ -134,7 +134,7 @@ describe('a member that starts with its old files', () => {
     });
     writeFileSync(file, Buffer.concat([...writer.parts()].filter((part) => part !== undefined)));
     await a.restoreAndServe(file);
-    await assert.rejects(b.start(), /a cluster that was replaced/);
+    await assert.rejects(b.start(), /a cluster that has been replaced/);
   });
 
   for (const hasList of [true, false]) {
@@ -144,7 +144,7 @@ describe('a member that starts with its old files', () => {
       await a.restoreAndServe(file);
       await stop(a);
       await b.restoreAndServe(file);
-      if (hasList) await assert.rejects(a.start(), /a cluster that was replaced/);
+      if (hasList) await assert.rejects(a.start(), /a cluster that has been replaced/);
       await b.add(a);
       await a.start();
       assert.equal(await a.clusterId(), await b.clusterId());

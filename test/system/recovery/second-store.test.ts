@@ -36,7 +36,7 @@ test('a member that was recovered by mistake stops, and joins again after each r
   await cluster.leader();
   await offline(['member', 'recover', '--data-dir', c.plan.dataDir, '--yes']);
   c.start();
-  await c.program.said(/would begin a second store/);
+  await c.program.said(/would cause split brain/);
   await until('c has exited', () => !c.isRunning);
   await replace();
   await c.stop();
@@ -58,14 +58,14 @@ test('a majority reports a second store that began unseen, and stays ready', asy
   for (const { address } of [a, stray]) {
     await until('health fails', async () => {
       const { code, stdout } = await lockstep(['health', '--endpoints', address]);
-      return code === 1 && stdout.includes('a second store accepts writes');
+      return code === 1 && stdout.includes('a second cluster is accepting writes');
     });
   }
   // The second store answers first, and lists only itself.
   const both = ['--cluster', '--endpoints', `${stray.address},${a.address}`];
   const health = await lockstep(['health', ...both]);
   assert.equal(health.code, 1);
-  assert.match(health.stdout, new RegExp(`${a.address} is unhealthy: a second store accepts`));
+  assert.match(health.stdout, new RegExp(`${a.address} is unhealthy: split brain: a second cluster is accepting`));
   assert.match((await lockstep(['status', ...both])).stdout, new RegExp(`^${a.address}: a `, 'm'));
   for (const path of ['/health', '/readyz'])
     assert.equal((await http(a.address, path)).status, 200);
@@ -80,7 +80,7 @@ test('--cluster checks each given endpoint, and each member once', async (t) => 
     const alias = await check(verb, own.address.replace('127.0.0.1', 'localhost'));
     assert.deepEqual([alias.code, alias.stdout.trim().split('\n').length], [0, 1]);
     const { stdout, stderr } = await check(verb, foreign.address);
-    assert.match(stdout + stderr, /the given endpoints lead to more than one store/);
+    assert.match(stdout + stderr, /your endpoints point to more than one cluster/);
   }
   assert.equal((await check('health', foreign.address)).code, 1);
   await foreign.stop();

@@ -28,28 +28,28 @@ tests:
         alertname: LockstepCertificate
         exp_alerts:
           - exp_labels: { severity: warning, job: lockstep, instance: c }
-            exp_annotations: { summary: A certificate of c expires in 2d 0h 0m 0s. }
+            exp_annotations: { summary: A certificate on c expires in 2d 0h 0m 0s. }
       - eval_time: 15d
         alertname: LockstepCertificate
         exp_alerts:
           - exp_labels: { severity: warning, job: lockstep, instance: c }
-            exp_annotations: { summary: A certificate of c expires in -5d 0h 0m 0s. }
+            exp_annotations: { summary: A certificate on c expires in -5d 0h 0m 0s. }
           - exp_labels: { severity: warning, job: lockstep, instance: d }
-            exp_annotations: { summary: A certificate of d expires in 25d 0h 0m 0s. }
+            exp_annotations: { summary: A certificate on d expires in 25d 0h 0m 0s. }
       - eval_time: 70d
         alertname: LockstepCertificate
       - eval_time: 71d
         alertname: LockstepCertificate
         exp_alerts:
           - exp_labels: { severity: warning, job: lockstep, instance: b }
-            exp_annotations: { summary: A certificate of b expires in 29d 0h 0m 0s. }
+            exp_annotations: { summary: A certificate on b expires in 29d 0h 0m 0s. }
       - eval_time: 76d
         alertname: LockstepCertificate
         exp_alerts:
           - exp_labels: { severity: warning, job: lockstep, instance: a }
-            exp_annotations: { summary: A certificate of a expires in 24d 0h 0m 0s. }
+            exp_annotations: { summary: A certificate on a expires in 24d 0h 0m 0s. }
           - exp_labels: { severity: warning, job: lockstep, instance: b }
-            exp_annotations: { summary: A certificate of b expires in 24d 0h 0m 0s. }
+            exp_annotations: { summary: A certificate on b expires in 24d 0h 0m 0s. }
 
   - name: backups
     interval: 12h
@@ -70,14 +70,14 @@ tests:
         alertname: LockstepBackup
         exp_alerts: &both
           - exp_labels: { severity: warning, job: lockstep-never }
-            exp_annotations: { summary: No backup of lockstep-never was saved for two days. }
+            exp_annotations: { summary: lockstep-never has not been backed up in two days. }
           - exp_labels: { severity: warning, job: lockstep-once }
-            exp_annotations: { summary: No backup of lockstep-once was saved for two days. }
+            exp_annotations: { summary: lockstep-once has not been backed up in two days. }
       - eval_time: 6d
         alertname: LockstepBackup
         exp_alerts: &never
           - exp_labels: { severity: warning, job: lockstep-never }
-            exp_annotations: { summary: No backup of lockstep-never was saved for two days. }
+            exp_annotations: { summary: lockstep-never has not been backed up in two days. }
       - eval_time: 8d
         alertname: LockstepBackup
         exp_alerts: *both

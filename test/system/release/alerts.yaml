@@ -34,7 +34,7 @@ tests:
         alertname: LockstepMemberDown
         exp_alerts:
           - exp_labels: { severity: warning, job: prod-lockstep, instance: a }
-            exp_annotations: { summary: a does not answer. }
+            exp_annotations: { summary: a is unreachable. }
       - eval_time: 10m
         alertname: LockstepNoLeader
       - eval_time: 10m
@@ -43,7 +43,7 @@ tests:
         alertname: LockstepAlarm
         exp_alerts:
           - exp_labels: { severity: critical, job: prod-lockstep, instance: b, alarm: nospace }
-            exp_annotations: { summary: The alarm nospace is active. }
+            exp_annotations: { summary: The nospace alarm is active. }
       - eval_time: 10m
         alertname: LockstepDiskLoss
       - eval_time: 30m
@@ -51,25 +51,25 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: prod-lockstep, instance: b }
             exp_annotations:
-              summary: 'The disk of a member has lost stored writes: lockstep status names it.'
+              summary: 'A member has lost writes that were synced to its disk. Run "lockstep status" to identify it.'
       - eval_time: 10m
         alertname: LockstepDiskSpace
       - eval_time: 30m
         alertname: LockstepDiskSpace
         exp_alerts:
           - exp_labels: { severity: warning, job: prod-lockstep, instance: b }
-            exp_annotations: { summary: The disk of b has only 200MiB free. }
+            exp_annotations: { summary: b has only 200MiB of free disk space. }
       - eval_time: 10m
         alertname: LockstepQuota
         exp_alerts:
           - exp_labels: { severity: warning, job: prod-lockstep, instance: b }
-            exp_annotations: { summary: b uses 90% of its quota. }
+            exp_annotations: { summary: b is using 90% of its quota. }
       - eval_time: 10m
         alertname: LockstepRebootsStopped
         exp_alerts:
           - exp_labels: { severity: warning, job: reboots, instance: c, group: web, reason: repeated failures }
             exp_annotations:
-              summary: Hosts wait for an operator because of repeated failures. Run "lockstep reboot status".
+              summary: Hosts are waiting for an operator because of repeated failures. Run "lockstep reboot status".
   # The members stop one after the other.
   - interval: 1m
     input_series:
@@ -88,7 +88,7 @@ tests:
         alertname: LockstepMajorityDown
         exp_alerts: &majority
           - exp_labels: { severity: critical, job: lockstep }
-            exp_annotations: { summary: Half or more of the members of lockstep do not answer. }
+            exp_annotations: { summary: Half or more of the members of lockstep are unreachable. }
       - eval_time: 50m
         alertname: LockstepMajorityDown
         exp_alerts: *majority
@@ -115,7 +115,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: lockstep }
             exp_annotations:
-              summary: 'lockstep has 2 leaders: its members form separate stores.'
+              summary: 'Split brain: lockstep has 2 leaders, so its members have formed separate clusters.'
       - eval_time: 10m
         alertname: LockstepSecondStore
       - eval_time: 40m
@@ -123,7 +123,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: lockstep, instance: a }
             exp_annotations:
-              summary: 'a has found a second store: lockstep status names it.'
+              summary: 'Split brain: a has detected a second cluster. Run "lockstep status" for details.'
       - eval_time: 10m
         alertname: LockstepLearnerStuck
       - eval_time: 40m
@@ -131,7 +131,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: lockstep }
             exp_annotations:
-              summary: 'A new member of lockstep does not vote: lockstep member list names it.'
+              summary: 'A new member of lockstep is still not a voter. Run "lockstep member list" to identify it.'
   # The webhook of a fleet refuses its messages.
   - interval: 1m
     input_series:
@@ -145,4 +145,4 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: reboots, instance: c }
             exp_annotations:
-              summary: The messages about reboots do not reach their webhook. Run "lockstep reboot status".
+              summary: Reboot notifications are not reaching their webhook. Run "lockstep reboot status".

@@ -93,7 +93,7 @@ describe('membership changes of a real cluster', { concurrency: 2 }, () => {
     const [port, nextPort] = await freePorts(2);
     const at = (it?: number): string[] => ['--peer-address', `127.0.0.1:${it}`];
     const printed = await member(endpoints, 'add', 'b', ...at(port));
-    assert.match(printed, /member b \(\d+\) is added: it begins as a learner/);
+    assert.match(printed, /member b \(\d+\) added: it will join as a learner/);
     const b = await startPrinted(t, printed);
     await until('member b is a voter', async () =>
       (await list(endpoints)).every((one) => !one.isLearner),
@@ -111,18 +111,18 @@ describe('membership changes of a real cluster', { concurrency: 2 }, () => {
     assert.equal((await early.ended()).code, 1);
     assert.match(
       early.stderr,
-      /no member was added with the address .*lockstep member add c --peer-address/,
+      /no member has been added with the address .*lockstep member add c --peer-address/,
     );
 
     const third = await member([b.address], 'add', 'c', ...at(nextPort), '--learner');
-    assert.match(third, /it stays a learner until "lockstep member promote c"/);
+    assert.match(third, /it will remain a learner until you run "lockstep member promote c"/);
     const c = await startPrinted(t, third);
     await until('the learner has caught up', async () => {
       const { code } = await lockstep(['member', 'promote', 'c', '--endpoints', b.address]);
       return code === 0;
     });
     await c.ready();
-    assert.match(await member(endpoints, 'remove', 'b'), /member b \(\d+\) is removed/);
+    assert.match(await member(endpoints, 'remove', 'b'), /member b \(\d+\) removed/);
     assert.equal((await b.program.ended()).code, 1);
     const rest = await list([c.address]);
     assert.deepEqual(rest.map(({ name }) => name).sort(), ['a', 'c']);

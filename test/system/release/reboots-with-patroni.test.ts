@@ -10,7 +10,7 @@ import { codeOf } from '../manual/blocks.ts';
 import { noPatroni, PatroniNode } from './patroni-node.ts';
 import { PretendedHost } from './pretended-host.ts';
 
-const section = 'docs/reboots/load-balancers.md: Databases with Patroni';
+const section = 'docs/reboots/load-balancers.md: PostgreSQL with Patroni';
 const withinMs = 240_000;
 
 test('databases reboot with one switchover, the primary last, and lose no row', {

@@ -8,7 +8,7 @@ import { startCluster } from '../../support/real-cluster.ts';
 import { codeOf } from '../manual/blocks.ts';
 import { noPatroni, PatroniNode } from './patroni-node.ts';
 
-const [read = '', write = ''] = codeOf('docs/guide/locks.md: A database', 'sql')[0]
+const [read = '', write = ''] = codeOf('docs/guide/locks.md: Fencing in SQL', 'sql')[0]
   .trim()
   .split('\n');
 /** Each order of the two statements of an earlier holder, a, and of the next one, b. */

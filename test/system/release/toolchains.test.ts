@@ -382,7 +382,7 @@ Session.open(client, { keepAlive: 'worker' })
     });
     for (const [format, extension, js, reason] of [
       ['esm', 'mjs', requireInModule, 'Cannot find'],
-      ['cjs', 'cjs', '', 'the bundle does not know its file'],
+      ['cjs', 'cjs', '', 'import.meta.url is not available in this bundle'],
     ] as const) {
       const outfile = join(project, `bundled.${extension}`);
       await build({
@@ -395,7 +395,7 @@ Session.open(client, { keepAlive: 'worker' })
         logLevel: 'silent',
       });
       const { stdout } = await run(process.execPath, [outfile, member.clientAddress]);
-      const start = `InvalidError keepAlive: 'worker' cannot start its thread (${reason}`;
+      const start = `InvalidError keepAlive: 'worker' cannot start its worker thread (${reason}`;
       assert.ok(stdout.startsWith(start), stdout);
     }
   });

@@ -17,7 +17,7 @@ import { PretendedHost } from './pretended-host.ts';
 
 export const withinMs = 240_000;
 const forHaproxy = 'docs/reboots/load-balancers.md: Web servers behind HAProxy';
-const forHttp = 'docs/reboots/load-balancers.md: Balancers that ask by HTTP';
+const forHttp = 'docs/reboots/load-balancers.md: Load balancers with HTTP health checks';
 
 /** A server that responds with 503 for some seconds after its start, and keeps idle connections. */
 function webServer(port: number) {

@@ -11,8 +11,8 @@ import { startCluster } from '../../support/real-cluster.ts';
 /** A method, its params, and what the user "app" lacks for it. */
 type Row = readonly [method: string, params: object, lacking?: string];
 
-const right = (text: string): string => `the right to ${text}`;
-const root = 'the role root';
+const right = (text: string): string => `permission to ${text}`;
+const root = 'the root role';
 const put = (key: string, more = {}): object => ({ key, value: 'x', ...more });
 /** Each of these leases has one key of its folder. */
 const leases = { app: '11', secret: '12', read: '13', write: '14' };
@@ -31,8 +31,8 @@ const operations: readonly Row[] = [
   ['put', { key: 'write/k', ignoreValue: true }, right('read "write/k"')],
   ['put', put('app/n', { lease: leases.app })],
   ['put', put('app/n', { lease: leases.write })],
-  ['put', put('app/n', { lease: leases.read }), right('write all keys of lease 13')],
-  ['put', put('app/n', { lease: leases.secret }), right('write all keys of lease 12')],
+  ['put', put('app/n', { lease: leases.read }), right('write all keys attached to lease 13')],
+  ['put', put('app/n', { lease: leases.secret }), right('write all keys attached to lease 12')],
   ['deleteRange', { key: 'write/n' }],
   ['deleteRange', { prefix: 'read/' }, right('write all keys with the prefix "read/"')],
   ['deleteRange', { key: 'write/k', prevKv: true }, right('read "write/k"')],
@@ -55,11 +55,11 @@ const rows: readonly Row[] = [
   ['lease.list', {}],
   ['lease.keepAlive', { id: leases.app }],
   ['lease.keepAlive', { id: leases.write }],
-  ['lease.keepAlive', { id: leases.secret }, right('write all keys of lease 12')],
+  ['lease.keepAlive', { id: leases.secret }, right('write all keys attached to lease 12')],
   ['lease.timeToLive', { id: leases.secret }],
   ['lease.timeToLive', { id: leases.read, keys: true }],
-  ['lease.timeToLive', { id: leases.secret, keys: true }, right('read all keys of lease 12')],
-  ['lease.revoke', { id: leases.read }, right('write all keys of lease 13')],
+  ['lease.timeToLive', { id: leases.secret, keys: true }, right('read all keys attached to lease 12')],
+  ['lease.revoke', { id: leases.read }, right('write all keys attached to lease 13')],
   ['cluster.members', {}],
   ['cluster.members', { linearizable: true }],
   ['cluster.memberRemove', { memberId: '1' }, root],

@@ -33,7 +33,7 @@ test('with ETCD_ROOT_PASSWORD, the members of a new cluster enable authenticatio
   first.kill('SIGTERM');
   await first.ended();
   const again = await start(plan, { ETCD_ROOT_PASSWORD: 'another' });
-  assert.match(again.describe(), /ETCD_ROOT_PASSWORD has no effect on a store that is in use/);
+  assert.match(again.describe(), /ETCD_ROOT_PASSWORD has no effect on a store that is already in use/);
   assert.equal((await lockstep([...put, ...endpoints])).code, 0, 'it stays disabled');
 });
 
@@ -81,5 +81,5 @@ test('a password that bcrypt would truncate stops the member', async () => {
   const variables = { ETCD_ROOT_PASSWORD: 'x'.repeat(73) };
   const { code, stderr } = await lockstep(serveArguments(plan), { variables });
   assert.equal(code, 1);
-  assert.match(stderr, /the member stopped: .*the password has 73 bytes/);
+  assert.match(stderr, /the member stopped: .*the password is 73 bytes/);
 });

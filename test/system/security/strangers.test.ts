@@ -32,7 +32,7 @@ test('a process with the identity of another member is refused, and the cluster 
       const args = [...serveArguments(second), '--peer-advertise', c.plan.peerAddress];
       const { code, stderr } = await lockstep(args);
       assert.equal(code, 1, stderr);
-      assert.match(stderr, /the id of member c belongs to another data directory/);
+      assert.match(stderr, /the ID of member c is bound to a different data directory/);
       assert.match(stderr, /Restore the old directory/);
       await assertWhole(cluster.members, 'second');
 
@@ -74,7 +74,7 @@ test('a process with the identity of another member is refused, and the cluster 
       rmSync(c.plan.dataDir, { recursive: true });
       c.start();
       assert.deepEqual(await c.program.ended(), { code: 1, signal: null }, c.describe());
-      assert.match(c.program.stderr, /a member that lost its disk must not return with its old id/);
+      assert.match(c.program.stderr, /A member that lost its disk cannot rejoin with its old ID/);
       assert.match(c.program.stderr, /Restore the old directory/);
       await assertWhole([a, b], 'fourth');
       // The same must happen with the directory that the first start has created.
@@ -97,7 +97,7 @@ test('a process with the identity of another member is refused, and the cluster 
       assert.equal(leaderId, null);
       assert.match(
         errors.join('\n'),
-        /waiting for the other members: this member may not vote yet/,
+        /this member cannot vote yet and is waiting for the other members/,
       );
       program.kill('SIGTERM');
       assert.equal((await program.ended()).code, 0);

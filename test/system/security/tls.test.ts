@@ -101,7 +101,7 @@ describe('the certificates and commands of lockstep certs dev', {
       assert.equal(refused.stdout, '');
     }
     const own = await type(printedLine('lockstep put').replace(/ --cert \S+ --key \S+/, ''));
-    assert.match(own.stderr, /it requires a client certificate/);
+    assert.match(own.stderr, /the server requires a client certificate/);
   });
 
   test('open the console in a browser with the certificate', { skip: noBrowser }, async (t) => {

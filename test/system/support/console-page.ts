@@ -104,7 +104,7 @@ export class ConsoleSuite {
     });
     await page.goto(`http://${addresses[0]}${path}#${fragment}`);
     await page.getByText('Connected', { exact: true }).waitFor();
-    await page.getByText('Reading…').first().waitFor({ state: 'detached' });
+    await page.getByText('Loading…').first().waitFor({ state: 'detached' });
     return page;
   }
 }

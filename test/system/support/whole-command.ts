@@ -33,7 +33,7 @@ export async function assertWhole(command: string): Promise<void> {
     write(options.cwd, { 'schema.json': '{"properties": {"host": {"format": "hostname"}}}' });
     await lockstep('schema', 'set', 'app/', 'schema.json');
     await lockstep('put', 'app/host', 'db-1');
-    await assert.rejects(lockstep('put', 'app/host', 'db 1'), /the schema of app\/ is violated/);
+    await assert.rejects(lockstep('put', 'app/host', 'db 1'), /schema validation failed for app\//);
     await assert.rejects(
       lockstep('lock', 'a', '--ttl=3600', '--', 'sh', '-c', 'kill -9 $PPID; sleep 600'),
     );

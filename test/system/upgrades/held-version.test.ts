@@ -45,5 +45,5 @@ test('one member with --cluster-version-max keeps the cluster version, so that m
   await free.stop();
   held.start();
   assert.equal((await held.program.ended()).code, 1);
-  assert.match(held.describe(), /version 7, .* without a lower --cluster-version-max/);
+  assert.match(held.describe(), /version 7, .* do not set a lower --cluster-version-max/);
 });

@@ -28,8 +28,8 @@ export const allowedDifferences: readonly AllowedDifference[] = [
   {
     name: 'a first compaction at revision 0',
     reason:
-      'On a store that was never compacted, etcd accepts this request once and does nothing. ' +
-      'Lockstep has no revision 0, so it refuses the request as it does for any compacted revision.',
+      'On a store that has never been compacted, etcd accepts this request once and does nothing. ' +
+      'Lockstep has no revision 0, so it rejects the request like any other compacted revision.',
     onlyIn34: false,
     allows: ({ request, outcomes, compacted }) =>
       request.kind === 'call' &&
@@ -43,13 +43,13 @@ export const allowedDifferences: readonly AllowedDifference[] = [
     name: openDeleteRow,
     reason:
       'When etcd 3.4 checks a transaction for duplicate keys, it treats an open-ended range as empty. ' +
-      'So etcd runs the transaction, and can crash. The comparison sends this request only to Lockstep, which must refuse it.',
+      'It therefore runs the transaction and can crash. The comparison sends this request only to Lockstep, which must reject it.',
     onlyIn34: true,
   },
   {
     name: 'an unknown sort order or target',
     reason:
-      'etcd 3.4 either does not sort or crashes. The comparison sends this request only to Lockstep, which must refuse it as etcd 3.5 does.',
+      'etcd 3.4 either does not sort or crashes. The comparison sends this request only to Lockstep, which must reject it as etcd 3.5 does.',
     onlyIn34: true,
   },
   {
@@ -63,13 +63,13 @@ export const allowedDifferences: readonly AllowedDifference[] = [
     name: negativeStartRow,
     reason:
       'etcd 3.4 creates the watch and then cancels it as compacted. The comparison sends this request only to Lockstep. ' +
-      'Lockstep must refuse the watch without giving it an id, as etcd 3.6 does.',
+      'Lockstep must reject the watch without assigning it an ID, as etcd 3.6 does.',
     onlyIn34: true,
   },
   {
-    name: 'a limited range sorted by another target than the key, without a sort order',
+    name: 'a limited range sorted by a target other than the key, without a sort order',
     reason:
-      'etcd fetches one pair more than the limit, and sorts only the fetched pairs. ' +
+      'etcd fetches one more pair than the limit and sorts only the fetched pairs. ' +
       'Lockstep sorts all pairs and then applies the limit, just as it does for a request with a sort order.',
     onlyIn34: false,
     allows: (difference) => {

@@ -6,7 +6,7 @@ import type { Guest } from '../guest.ts';
 import { setUpInGuests } from '../init-and-join.ts';
 import { installUpdate, longMs, type Scenario } from '../scenario.ts';
 
-const survives = /3 voters, and survives the loss of 1 host/;
+const survives = /3 voters and can tolerate the loss of 1 host/;
 const keptFiles = 'ca.pem ca-key.pem admin.env join-token';
 
 /** A guest on a busy machine may need longer for its first login than a command waits. */
