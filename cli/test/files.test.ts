@@ -417,7 +417,10 @@ test('a file with --format keeps the last value of a key that it cannot hold, un
   member.put('config/bad-name', '');
   const { exitCode, stderr } = await run(file, ...env, '--once');
   assert.equal(exitCode, 1);
-  assert.match(stderr, /cannot write config\/bad-name to the file: "bad-name" is not a valid environment variable/);
+  assert.match(
+    stderr,
+    /cannot write config\/bad-name to the file: "bad-name" is not a valid environment variable/,
+  );
   assert.deepEqual(
     [readdirSync(home), read(home, 'app.env')],
     [['.lockstep-app.env.record', 'app.env'], 'color=blue\n'],

@@ -80,7 +80,10 @@ test('defaults fill in what the folder lacks, with their own types', async (t) =
   await client.delete('web/db/pin');
   await client.delete('web/db/port');
   assert.deepEqual((await settled(live)).db, { pin: '1', port: 1 });
-  await assert.rejects(LiveDocument.open(client, 'web', { defaults: 'web/db' }), /must not overlap/);
+  await assert.rejects(
+    LiveDocument.open(client, 'web', { defaults: 'web/db' }),
+    /must not overlap/,
+  );
   await assert.rejects(LiveDocument.open(client, { prefix: 'web/' }), /requires a folder/);
 });
 

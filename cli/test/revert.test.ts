@@ -52,7 +52,10 @@ test('revert of several changes refuses a key that a change between them has wri
   for (const [key, value] of ['a2', 'a3', 'b2', 'c2', 'a4']) member.put(`app/${key}`, `${value}`);
   const undo = (...offsets: number[]) =>
     run('revert', 'app/', '--yes', '--change', offsets.map((offset) => first + offset).join());
-  assert.match((await undo(0, 2, 4)).stderr, /nothing was written because .* modified since that change: app\/a\n$/);
+  assert.match(
+    (await undo(0, 2, 4)).stderr,
+    /nothing was written because .* modified since that change: app\/a\n$/,
+  );
   await undo(2, 4);
   assertPrints(await run('get', 'app/', '--prefix'), 'app/a\n3\napp/b\n1\napp/c\n2\n');
 });

@@ -48,7 +48,8 @@ function rowOf(key: SettingKey): string[] {
   const name = settingName(key);
   const [, row] = Object.entries(serveFlags).find(([flag]) => flag.startsWith(`--${name} `)) ?? [];
   const description = row?.help ?? '';
-  const [, meaning = description, usual = ''] = /^(.*) \(default: ([^()]*)\)$/.exec(description) ?? [];
+  const [, meaning = description, usual = ''] =
+    /^(.*) \(default: ([^()]*)\)$/.exec(description) ?? [];
   return [
     code(`--${name}`),
     code(settingVariable(key)),

@@ -90,7 +90,10 @@ for (const release of releases) {
 
       const enter = (name: string, id: string, count: number) =>
         new DoubleBarrier(session, name, { id, count }).enter({ timeoutMs: 5_000 });
-      await assert.rejects(enter('meet/start', 'host-2', 2), /"host-1" entered .* with a count of 3/);
+      await assert.rejects(
+        enter('meet/start', 'host-2', 2),
+        /"host-1" entered .* with a count of 3/,
+      );
       await endLeases(client, session.leaseId);
       // The released version stored a round in progress.
       const visits = await Promise.all([

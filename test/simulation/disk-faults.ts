@@ -59,7 +59,10 @@ export class DiskFaults {
     this.#cluster.log(`a bit is flipped in ${name} of ${host.name} at offset ${offset}`);
     this.#coverage.reach(name.startsWith('wal-') ? 'log damaged' : 'snapshot damaged');
     // A member verifies its disk only at the start, so later lives cannot fail because of this bit.
-    host.mayFail.push({ why: /is corrupt at offset|does not contain a snapshot/, untilLife: host.life + 1 });
+    host.mayFail.push({
+      why: /is corrupt at offset|does not contain a snapshot/,
+      untilLife: host.life + 1,
+    });
     host.failed = () => this.#lost(host, 'member refused its damaged disk');
   }
 

@@ -198,7 +198,10 @@ test('the first member of a new cluster reports the missing ones after seconds, 
   assert.equal(missing.length, 3);
   for (const { fields } of missing) {
     for (const { name, address } of others) {
-      assert.match(String(fields.reason), new RegExp(`not connected to ${name} at ${address}: [^;]+;`));
+      assert.match(
+        String(fields.reason),
+        new RegExp(`not connected to ${name} at ${address}: [^;]+;`),
+      );
     }
     assert.match(String(fields.reason), /1 of 3 voters are connected; this member has no data/);
   }

@@ -117,7 +117,8 @@ describe('the simulated cluster with the production loop and log', () => {
         three.time.advance(10_000);
       },
       (error) =>
-        error instanceof InvariantError && /is bound to a different data directory/.test(error.message),
+        error instanceof InvariantError &&
+        /is bound to a different data directory/.test(error.message),
     );
   });
 

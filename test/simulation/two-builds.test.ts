@@ -205,7 +205,10 @@ describe('a member that does not support the cluster version', () => {
     stage.pass(500);
     const [answer] = answers;
     assert.ok(answer?.type === 'refusal' && answer.kind === 'protocol');
-    assert.match(answer.sentence, /at version 2, but the build running on . supports only version 1/);
+    assert.match(
+      answer.sentence,
+      /at version 2, but the build running on . supports only version 1/,
+    );
     link.close();
     cluster.start(second);
     stage.work(2_000);
@@ -232,7 +235,10 @@ describe('a member that does not support the cluster version', () => {
     first.build = older;
     cluster.start(first);
     stage.pass(2_000);
-    assert.match(stage.failureOf(first), /cluster is at version 2, but the build running on . supports only/);
+    assert.match(
+      stage.failureOf(first),
+      /cluster is at version 2, but the build running on . supports only/,
+    );
     stage.restart(first, newer);
     stage.work(3_000);
     assert.deepEqual(stage.versions, [2, 2, 2]);
@@ -333,7 +339,10 @@ describe('a member that does not support the cluster version', () => {
     assert.equal(cluster.leader, undefined);
     assert.deepEqual([...checks.failures], []);
     const problems = problemsOn(cluster.host('a'));
-    assert.match(problems, /lowest cluster version that its builds support, but that is 2 for c and 1 for a/);
+    assert.match(
+      problems,
+      /lowest cluster version that its builds support, but that is 2 for c and 1 for a/,
+    );
   });
 });
 

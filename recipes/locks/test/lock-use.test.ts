@@ -206,8 +206,14 @@ test('the constructors of locks refuse invalid options', async (t) => {
   // Callers without type checks can pass these.
   const made = (options: unknown) => () => new Mutex(session, 'a', options as object);
   assert.throws(made({ identity: 5 }), /identity is 5; it must be a string/);
-  assert.throws(made({ metadata: 'abc' }), /metadata is .*; it must be an object with string values/);
-  assert.throws(made({ metadata: { pid: 7 } }), /metadata is .*; it must be an object with string values/);
+  assert.throws(
+    made({ metadata: 'abc' }),
+    /metadata is .*; it must be an object with string values/,
+  );
+  assert.throws(
+    made({ metadata: { pid: 7 } }),
+    /metadata is .*; it must be an object with string values/,
+  );
   assert.throws(
     () => new Semaphore(session, 'a', { onMismatch: 'ignore' as 'adopt' }),
     /onMismatch is "ignore"; it must be 'error' or 'adopt'/,

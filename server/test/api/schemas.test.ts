@@ -124,7 +124,10 @@ test('numbers and formats count as the standard says', async (t) => {
   await client.put('app/price', '19.99');
   await assert.rejects(client.put('app/price', '19.991'), violation(/multiple of 0.01/));
   await assert.rejects(client.put('app/n', '1e999'), violation(/app\/n must be <= 5/));
-  await assert.rejects(client.put('app/.lockstep-document', 'x'), violation(/not contain valid document metadata/));
+  await assert.rejects(
+    client.put('app/.lockstep-document', 'x'),
+    violation(/not contain valid document metadata/),
+  );
 });
 
 test('after the end of a lease has left a document invalid, writes pass that make it no worse', async (t) => {

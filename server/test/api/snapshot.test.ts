@@ -86,7 +86,10 @@ test('the client takes a snapshot from any endpoint and reports refusals', async
   assert.equal(await textOf(undefined, { serializable: true }), 'onetwothree');
   const aborted = AbortSignal.abort(new Error('given up'));
   await assert.rejects(textOf(undefined, { signal: aborted }), /given up/);
-  await assert.rejects(textOf('127.0.0.1:1'), /cannot download a snapshot from 127\.0\.0\.1:1 \(.+\)/);
+  await assert.rejects(
+    textOf('127.0.0.1:1'),
+    /cannot download a snapshot from 127\.0\.0\.1:1 \(.+\)/,
+  );
 });
 
 test('a reader that stops early closes the snapshot', async (t) => {

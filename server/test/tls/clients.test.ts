@@ -319,7 +319,10 @@ test('the client refuses a member with an unknown CA, an expired certificate or 
   const at = `127.0.0.1:${scene.port}`;
   assert.match(await said(at), /not signed by a trusted CA/);
   const { ca } = scene.authority;
-  assert.match(await said(at, { ca, serverName: 'other' }), /is not valid for other; it covers .*localhost/);
+  assert.match(
+    await said(at, { ca, serverName: 'other' }),
+    /is not valid for other; it covers .*localhost/,
+  );
   scene.authority.issue('server', { hosts: ['a.example'] });
   assert.match(await said(at, { ca }), /not valid for 127\.0\.0\.1; it covers DNS:a\.example/);
   scene.authority.issue('server', { validFrom: inDays(-9), validTo: inDays(-1) });

@@ -88,7 +88,10 @@ test('a release with a wrong option or without a tool is refused before it delet
       [...neither, '--node', '/dev/null'],
       /^--node is "\/dev\/null", which is not a working Node executable\n$/,
     ],
-    [[...neither, '--node', nodeOf('24.1.0', 'libnode.so')], /cannot be used to build a single executable/],
+    [
+      [...neither, '--node', nodeOf('24.1.0', 'libnode.so')],
+      /cannot be used to build a single executable/,
+    ],
     [[...neither, '--repository', 'here'], /^--repository is "here"/],
     [['--upload'], /^Unknown option '--upload'/],
   ] as const) {

@@ -115,7 +115,10 @@ test('a member waits until the DNS answers, and logs the reason', async (t) => {
     sentences,
     /dns_failed: DNS lookup for _etcd-server\._tcp\.example\.com failed and will be retried/,
   );
-  assert.match(sentences, /dns_answered: discovered members from the SRV records for .*: localhost:/);
+  assert.match(
+    sentences,
+    /dns_answered: discovered members from the SRV records for .*: localhost:/,
+  );
 });
 
 test('records that do not fit a member are refused with the name of the record', async (t) => {
@@ -127,7 +130,10 @@ test('records that do not fit a member are refused with the name of the record',
     [undefined, /no SRV records found for _etcd-server\._tcp\.example\.com\. Create one/],
     [[], /no SRV records found for _etcd-server\._tcp\.example\.com\. Create one/],
     [[own, '.:0'], /_etcd-server\._tcp\.example\.com is missing its host name or port/],
-    [['localhost:1'], /none of the SRV records for .* matches this member: .* set --peer-advertise/],
+    [
+      ['localhost:1'],
+      /none of the SRV records for .* matches this member: .* set --peer-advertise/,
+    ],
     [[own, 'b:1', 'c:1', 'd:1', 'e:1', 'f:1'], /example\.com lists 6 members/],
   ];
   for (const [entries, expected] of refusals) {

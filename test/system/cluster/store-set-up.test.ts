@@ -101,7 +101,11 @@ describe('the set-up of a store', { concurrency: 2 }, () => {
     const names = (await membersAt(a)).map(({ name }) => name).sort();
     await destroy(b);
     const next = await newHost(t, b.address);
-    await assertRefused(next, () => next.memberJoin(invitation), /has already been used.*get a new invitation/);
+    await assertRefused(
+      next,
+      () => next.memberJoin(invitation),
+      /has already been used.*get a new invitation/,
+    );
     await assert.rejects(
       a.invite(`127.0.0.1:${await freePortRun(2)}`),
       /is not responding.*invite .* to replace it/,
@@ -184,14 +188,21 @@ describe('the set-up of a store', { concurrency: 2 }, () => {
 
   test('a slip gets the next step, changes nothing on its host, and costs no quorum', async (t) => {
     const [a, b, other] = [await firstHost(t), await newHost(t), await firstHost(t)];
-    await assertRefused(a, () => a.invite('https://b'), /must be the host's IP address or hostname/);
+    await assertRefused(
+      a,
+      () => a.invite('https://b'),
+      /must be the host's IP address or hostname/,
+    );
     const wrong = (await a.invite(`127.0.0.1:${await freePortRun(2)}`)).invitation;
     await asRoot(a, 'put', 'works', 'without the invited host');
     const { invitation, notes } = await a.invite(b.address);
     assert.match(String(notes), /revoked the unused invitation/);
     const decoded = decodeInvitation(invitation) ?? assert.fail('no invitation');
     const slips: [string, RegExp][] = [
-      [wrong, /was revoked or replaced.*get a new invitation with "lockstep member invite ADDRESS"/],
+      [
+        wrong,
+        /was revoked or replaced.*get a new invitation with "lockstep member invite ADDRESS"/,
+      ],
       [
         encodeInvitation({ ...decoded, address: '192.0.2.1:2379' }),
         /is for 192.0.2.1, which is not one of this host's addresses/,
@@ -213,7 +224,11 @@ describe('the set-up of a store', { concurrency: 2 }, () => {
     await assertRefused(b, () => b.memberJoin(invitation), /run it as root/);
     b.isRoot = true;
     write(b.root, { 'etc/lockstep/member.yaml': 'name: mine\n' });
-    await assertRefused(b, () => b.memberJoin(invitation), /has files from another cluster.*member\.yaml/);
+    await assertRefused(
+      b,
+      () => b.memberJoin(invitation),
+      /has files from another cluster.*member\.yaml/,
+    );
     rmSync(b.paths.member);
     assert.match(await add(a, b), /2 voters/);
     assert.equal((await membersAt(a)).length, 2);

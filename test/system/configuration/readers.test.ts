@@ -214,7 +214,10 @@ test('a lost right causes one warning with the reason, and open and waitFor reje
   await cache.waitFor(header.revision);
   assert.deepEqual([cache.get('config/a')?.value, [...new Set(told)]], ['1', [true, false]]);
   assert.equal(warned.mock.callCount(), 1);
-  assert.match(warned.mock.calls[0].arguments[0], /is stale.*lacks permission to read .*"config\/"/);
+  assert.match(
+    warned.mock.calls[0].arguments[0],
+    /is stale.*lacks permission to read .*"config\/"/,
+  );
 });
 
 test('a narrower role changes no type, and a running document notices a grant', async (t) => {

@@ -124,7 +124,9 @@ describe('the actions of the console', { skip: noBrowser }, () => {
       await writeHost(root, 'db-1', [[0, 'rebooting']], { grant });
       await page.locator('#reason').fill('it is stuck');
       await button(page.getByRole('dialog'), label).click();
-      await shows(page.locator('#dialog-fault'), [/^Nothing was done .* Cancel and check the current state/]);
+      await shows(page.locator('#dialog-fault'), [
+        /^Nothing was done .* Cancel and check the current state/,
+      ]);
       assert.equal((await hostStatus('db-1'))?.grant?.id, label);
       await page.keyboard.press('Escape');
     }
@@ -269,10 +271,7 @@ describe('the actions of the console', { skip: noBrowser }, () => {
     await button(page.locator('tbody', { hasText: 'twice' }), 'Run now…').click();
     const { number } = await runJobNow(root, 'twice');
     await button(page.getByRole('dialog'), 'Run now').click();
-    await page
-      .getByRole('dialog')
-      .getByText(`(run ${number}) was also started manually`)
-      .waitFor();
+    await page.getByRole('dialog').getByText(`(run ${number}) was also started manually`).waitFor();
     assert.equal((await inspectJob(root, 'twice')).lastRun?.number, number);
   });
 

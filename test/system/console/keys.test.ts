@@ -100,7 +100,9 @@ describe('finding keys in the console', { skip: noBrowser }, () => {
     await page.getByText('list/beta is now true.').waitFor();
     await suite.client.put('list/beta', 'theirs');
     await button(page, 'Undo').click();
-    await page.getByText('Nothing was written because list/beta was changed in the meantime.').waitFor();
+    await page
+      .getByText('Nothing was written because list/beta was changed in the meantime.')
+      .waitFor();
     assert.equal((await suite.values('list/')).beta, 'theirs');
   });
 

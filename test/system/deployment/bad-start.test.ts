@@ -16,7 +16,11 @@ import {
 async function refusal(args: readonly string[]): Promise<string> {
   const { code, stdout, stderr } = await lockstep(args);
   assert.equal(code, 1, `exit code ${code}, output: ${stderr}${stdout}`);
-  assert.doesNotMatch(stdout, /serving clients/, 'the output must not claim that the member serves');
+  assert.doesNotMatch(
+    stdout,
+    /serving clients/,
+    'the output must not claim that the member serves',
+  );
   // Users must not get a stack trace.
   assert.doesNotMatch(stderr, /\n\s+at |node:internal/, stderr);
   return stderr;
@@ -90,7 +94,10 @@ describe('a member that cannot start prints the reason and exits with 1', {
     const identity = join(plan.dataDir, 'identity.json');
     const content = readFileSync(identity, 'utf8');
     writeFileSync(identity, content.replace(/"format": \d+/, '"format": 99'));
-    assert.match(await serve(plan), /written by a newer version of Lockstep \(format 99; .* up to \d+\)/);
+    assert.match(
+      await serve(plan),
+      /written by a newer version of Lockstep \(format 99; .* up to \d+\)/,
+    );
 
     writeFileSync(identity, content.replace(/"name": "a"/, '"name": "b"'));
     assert.match(await serve(plan), /identity\.json is corrupt or has been edited/);
@@ -155,7 +162,8 @@ test('serve --check refuses what a start would refuse, without changing a file',
   );
   assert.match(certificate ?? '', /file does not contain a certificate/);
   assert.match(token ?? '', /--auth-token: /);
-  for (const text of [dataDir, above]) assert.match(text ?? '', /one of its parents is a file, not a dir/);
+  for (const text of [dataDir, above])
+    assert.match(text ?? '', /one of its parents is a file, not a dir/);
   assert.match(ofEtcd ?? '', /is an etcd data directory/);
   assert.deepEqual(readdirSync(directory), ['etcd', 'file']);
 });
@@ -175,7 +183,10 @@ test('serve --check warns if others will refuse the certificate of the member', 
   assert.deepEqual((await check('a.example')).stderr, '');
   const { code, stderr } = await check('10.9.9.9');
   assert.equal(code, 0);
-  assert.match(stderr, /a\.pem is valid for DNS:a\.example but not for the advertised host 10\.9\.9\.9/);
+  assert.match(
+    stderr,
+    /a\.pem is valid for DNS:a\.example but not for the advertised host 10\.9\.9\.9/,
+  );
 });
 
 test('a member that waits to join a cluster stops at once on SIGTERM', async () => {

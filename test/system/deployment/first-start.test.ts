@@ -33,10 +33,7 @@ test('a terminal shows sentences, the console and commands that work as they sta
 
   terminal.stdin.write('\x03');
   await once(terminal, 'close');
-  assert.match(
-    screen,
-    /^\d\d:\d\d:\d\d ready to serve client requests\n\nMember "default" is/m,
-  );
+  assert.match(screen, /^\d\d:\d\d:\d\d ready to serve client requests\n\nMember "default" is/m);
   assert.match(screen, /shutting down gracefully/);
   assert.doesNotMatch(screen, /[{}]|cluster version/);
 });

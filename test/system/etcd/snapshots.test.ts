@@ -125,7 +125,10 @@ async function refusesDamage(directory: string, file: string): Promise<void> {
   flipped[9_000] = (flipped[9_000] ?? 0) ^ 4;
   const damaged = join(directory, 'damaged.db');
   for (const [content, reason] of [
-    [bytes.subarray(0, 30_000), /damaged\.db is not a valid .* is truncated \(its header specifies \d+ bytes\)/],
+    [
+      bytes.subarray(0, 30_000),
+      /damaged\.db is not a valid .* is truncated \(its header specifies \d+ bytes\)/,
+    ],
     [bytes.subarray(0, -5), /damaged\.db .* 27 trailing bytes where a checksum was expected/],
     [flipped, /damaged\.db .* SHA-256 checksum does not match its contents/],
   ] as const) {

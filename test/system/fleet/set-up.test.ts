@@ -272,7 +272,11 @@ describe('the set-up of a fleet', { concurrency: 3 }, () => {
     const env = { PATH: process.env.PATH, DPKG_ROOT: first.root };
     const said = execFileSync('sh', ['-s', 'purge'], { input, env, encoding: 'utf8' });
     assert.match(said, /secrets .* were kept/);
-    await assertRefused(first, () => first.init(options), /no longer contains the settings.*start over/s);
+    await assertRefused(
+      first,
+      () => first.init(options),
+      /no longer contains the settings.*start over/s,
+    );
     for (const path of [settings, data]) rmSync(path, { recursive: true });
     await first.init(options);
   });

@@ -37,7 +37,10 @@ test('lockstep serve --check describes a gateway, and warns of variables for mem
   const warnings = stderr.trim().split('\n');
   assert.equal(warnings.length, 2, stderr);
   assert.match(stderr, /LOCKSTEP_DATA_DIR, ETCD_INITIAL_CLUSTER: no effect/);
-  assert.match(stderr, /ETCD_ROOT_PASSWORD has no effect on a gateway: users are managed by the upstream cluster/);
+  assert.match(
+    stderr,
+    /ETCD_ROOT_PASSWORD has no effect on a gateway: users are managed by the upstream cluster/,
+  );
 });
 
 test('a gateway with invalid settings or files prints the reason and exits with 1', async (t) => {

@@ -73,7 +73,10 @@ test('a lock and a job pass on if their process has lost its rights', { skip }, 
     .then((next) => next.release());
   await until('the other replica runs the job', () => runs.includes('root'));
   await refused;
-  assert.match(String(await warned), /ending the session because .* could not be deleted: .*permission denied/);
+  assert.match(
+    String(await warned),
+    /ending the session because .* could not be deleted: .*permission denied/,
+  );
 });
 
 test('a numbered transaction needs the rights for all its keys', { skip }, async (t) => {

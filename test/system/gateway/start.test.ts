@@ -60,7 +60,9 @@ describe('a gateway', { skip, concurrency: 2 }, () => {
     await client.put('a/1', '');
     await own.kill();
     const waiting = client.put('a/2', '', { timeoutMs: 60_000 });
-    await gateway.program.said(new RegExp(`${foreign.address} because it belongs to a different cluster \\(\\d+\\)`));
+    await gateway.program.said(
+      new RegExp(`${foreign.address} because it belongs to a different cluster \\(\\d+\\)`),
+    );
     await own.run();
     await waiting;
     for (const [{ address }, keys] of [
@@ -119,7 +121,9 @@ describe('a gateway', { skip, concurrency: 2 }, () => {
       [[...trusting, ...certified(foreign)], /TLS: .*certificate/],
     ] as const) {
       const gateway = await startGateway(t, [`https://${etcd.address}`], flags);
-      const [sentence] = await gateway.program.said(/cannot reach any member of the upstream cluster: .*/);
+      const [sentence] = await gateway.program.said(
+        /cannot reach any member of the upstream cluster: .*/,
+      );
       t.diagnostic(sentence);
       assert.match(sentence, reason);
       assert.ok(sentence.includes(etcd.address));

@@ -233,7 +233,9 @@ describe('without proof that the work has ended, the TTL applies', { concurrency
       new Worker(${JSON.stringify(thread)}, { eval: true, workerData: { endpoints, lease, name } });
       await work(new AbortController());`;
     const { holder } = start(name, nodeHolder(body));
-    await holder.said(/the process itself may still be running/).finally(() => holder.kill('SIGKILL'));
+    await holder
+      .said(/the process itself may still be running/)
+      .finally(() => holder.kill('SIGKILL'));
     assert.ok(await isHeld(name));
   });
 });
@@ -335,5 +337,8 @@ test('releaseOnDeath works from the packed package, and is refused in a bundle',
   const outfile = join(cwd, 'bundle.cjs');
   const entryPoints = [join(cwd, 'holder.cjs')];
   await build({ entryPoints, outfile, bundle: true, platform: 'node', logLevel: 'error' });
-  await assert.rejects(run(process.execPath, [outfile]), /releaseOnDeath cannot find its helper script/);
+  await assert.rejects(
+    run(process.execPath, [outfile]),
+    /releaseOnDeath cannot find its helper script/,
+  );
 });

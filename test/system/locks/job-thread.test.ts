@@ -118,6 +118,10 @@ test('the thread of jobs', async (t) => {
     await build({ stdin, bundle: true, platform: 'node', outfile, logLevel: 'silent' });
     const { stdout, stderr } = await run(process.execPath, [outfile], options);
     assert.equal(stdout, 'c\nd\n');
-    assert.equal(stderr.match(/Warning: cannot renew leases in a worker thread/g)?.length, 1, stderr);
+    assert.equal(
+      stderr.match(/Warning: cannot renew leases in a worker thread/g)?.length,
+      1,
+      stderr,
+    );
   });
 });

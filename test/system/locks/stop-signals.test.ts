@@ -129,8 +129,14 @@ test('closeOnSignals', async (t) => {
       log('began');`;
     const { errors, ...outcome } = await stopped(t, program);
     assert.deepEqual(outcome, { end: 1, lines: ['began'], isFree: false });
-    assert.match(errors, /"before" hook did not finish within 100 ms.*will be interrupted.*"after" hook did not finish/s);
-    assert.match(errors, /the task holding "ends a process that hangs.*" did not finish within drainMs/);
+    assert.match(
+      errors,
+      /"before" hook did not finish within 100 ms.*will be interrupted.*"after" hook did not finish/s,
+    );
+    assert.match(
+      errors,
+      /the task holding "ends a process that hangs.*" did not finish within drainMs/,
+    );
     assert.doesNotMatch(errors, /other code is exiting/);
   });
 

@@ -151,7 +151,10 @@ describe('the manual', { concurrency: 2 }, () => {
 
   scene(
     'frees a stuck lock, and pauses a job',
-    ['docs/guide/locks.md: Release a stuck lock', 'docs/guide/scheduled-jobs.md: Pause or trigger a job'],
+    [
+      'docs/guide/locks.md: Release a stuck lock',
+      'docs/guide/scheduled-jobs.md: Pause or trigger a job',
+    ],
     async (shell, locks, jobs) => {
       await shell.serve();
       await shell.start('lockstep lock nightly --identity web-1').said(/\//);
@@ -258,14 +261,18 @@ describe('the manual', { concurrency: 2 }, () => {
     },
   );
 
-  scene('signs login tokens with a key', [`${security}: Auth tokens and JWT`], async (shell, tokens) => {
-    await shell.run(
-      'openssl genrsa -out jwt.key 2048; openssl rsa -in jwt.key -pubout -out jwt.pub',
-    );
-    await shell.serve(commandsOf(tokens)[0]);
-    await shell.run('lockstep user add root:secret; lockstep auth enable');
-    assert.equal(await shell.run('lockstep put a 1 --user root:secret'), 'OK\n');
-  });
+  scene(
+    'signs login tokens with a key',
+    [`${security}: Auth tokens and JWT`],
+    async (shell, tokens) => {
+      await shell.run(
+        'openssl genrsa -out jwt.key 2048; openssl rsa -in jwt.key -pubout -out jwt.pub',
+      );
+      await shell.serve(commandsOf(tokens)[0]);
+      await shell.run('lockstep user add root:secret; lockstep auth enable');
+      assert.equal(await shell.run('lockstep put a 1 --user root:secret'), 'OK\n');
+    },
+  );
 
   const fromEtcd = 'docs/operate/migrate-from-etcd.md';
   scene(

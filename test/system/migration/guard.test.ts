@@ -112,6 +112,9 @@ test('a migration does not overwrite a key that another client wrote at the targ
     yield { type: 'progress', revision: Number.MAX_SAFE_INTEGER };
     yield* items.call(this);
   });
-  await assert.rejects(migrated(source, target), /another client is writing to the target \("app\/a"/);
+  await assert.rejects(
+    migrated(source, target),
+    /another client is writing to the target \("app\/a"/,
+  );
   assert.equal((await target.client.get('app/a'))?.value, 'live');
 });

@@ -58,7 +58,10 @@ test('a migration stops if another client writes at the target before the cut-ov
   second.migration.stop();
   await assert.rejects(second.result, /interrupted/);
   await target.client.put('app/b', 'between two runs');
-  await assert.rejects(migrated(source, target), /another client is writing to the target \("app\/b"/);
+  await assert.rejects(
+    migrated(source, target),
+    /another client is writing to the target \("app\/b"/,
+  );
 });
 
 test('a migration detects writes at the target that were compacted', async (t) => {
@@ -358,7 +361,10 @@ for (const [title, flag, clusterVersionMax] of [
     assert.equal((await target.client.get('other', { revision }))?.value, 'old');
     const inScript = await lockstep(words);
     assert.equal(inScript.exitCode, 0);
-    assert.match(inScript.stderr, /lose their history on the target; use --lower-revision to keep it/);
+    assert.match(
+      inScript.stderr,
+      /lose their history on the target; use --lower-revision to keep it/,
+    );
   });
 }
 

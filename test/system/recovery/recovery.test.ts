@@ -35,7 +35,9 @@ test('one member continues with all its data after a lost quorum, and the old me
   assert.equal(looked.code, 1);
   assert.match(
     looked.stdout,
-    new RegExp(`Member "${one.name}" \\(cluster members: a, b, c\\) has 51 keys at revision ${before.header.revision}`),
+    new RegExp(
+      `Member "${one.name}" \\(cluster members: a, b, c\\) has 51 keys at revision ${before.header.revision}`,
+    ),
   );
   assert.match(looked.stdout, /Add --yes/);
   const kept = join(one.plan.dataDir, 'old');

@@ -65,7 +65,10 @@ test('a majority reports a second store that began unseen, and stays ready', asy
   const both = ['--cluster', '--endpoints', `${stray.address},${a.address}`];
   const health = await lockstep(['health', ...both]);
   assert.equal(health.code, 1);
-  assert.match(health.stdout, new RegExp(`${a.address} is unhealthy: split brain: a second cluster is accepting`));
+  assert.match(
+    health.stdout,
+    new RegExp(`${a.address} is unhealthy: split brain: a second cluster is accepting`),
+  );
   assert.match((await lockstep(['status', ...both])).stdout, new RegExp(`^${a.address}: a `, 'm'));
   for (const path of ['/health', '/readyz'])
     assert.equal((await http(a.address, path)).status, 200);

@@ -21,7 +21,10 @@ test('in a clean clone, npm run release writes the files that its notes and the 
   const { stderr } = await run('npm', words, { cwd: clone });
   const unmaintained = whyUnmaintained(process.versions.node);
   const warning = unmaintained === undefined ? '' : `${unmaintained}\n`;
-  assert.equal(stderr.replace(/^The packages have no repository URL\. .*\n/m, 'END'), `${warning}END`);
+  assert.equal(
+    stderr.replace(/^The packages have no repository URL\. .*\n/m, 'END'),
+    `${warning}END`,
+  );
 
   const cwd = join(clone, 'dist/release');
   const files = readdirSync(cwd);

@@ -58,7 +58,11 @@ const rows: readonly Row[] = [
   ['lease.keepAlive', { id: leases.secret }, right('write all keys attached to lease 12')],
   ['lease.timeToLive', { id: leases.secret }],
   ['lease.timeToLive', { id: leases.read, keys: true }],
-  ['lease.timeToLive', { id: leases.secret, keys: true }, right('read all keys attached to lease 12')],
+  [
+    'lease.timeToLive',
+    { id: leases.secret, keys: true },
+    right('read all keys attached to lease 12'),
+  ],
   ['lease.revoke', { id: leases.read }, right('write all keys attached to lease 13')],
   ['cluster.members', {}],
   ['cluster.members', { linearizable: true }],

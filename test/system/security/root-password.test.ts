@@ -33,7 +33,10 @@ test('with ETCD_ROOT_PASSWORD, the members of a new cluster enable authenticatio
   first.kill('SIGTERM');
   await first.ended();
   const again = await start(plan, { ETCD_ROOT_PASSWORD: 'another' });
-  assert.match(again.describe(), /ETCD_ROOT_PASSWORD has no effect on a store that is already in use/);
+  assert.match(
+    again.describe(),
+    /ETCD_ROOT_PASSWORD has no effect on a store that is already in use/,
+  );
   assert.equal((await lockstep([...put, ...endpoints])).code, 0, 'it stays disabled');
 });
 
