@@ -1,14 +1,14 @@
 #!/bin/sh
-# Cordons and drains this Kubernetes node: the --drain command of the reboot agent, see docs/extras/kubernetes.md of
-# Lockstep. Passes its options to "kubectl drain".
+# Cordons and drains this Kubernetes node. This is the reboot agent's --drain command; see docs/extras/kubernetes.md in
+# the Lockstep repository. Passes its options to "kubectl drain".
 set -u
 
 export KUBECONFIG="${KUBECONFIG:-/etc/kubernetes/kubelet.conf}"
-# kubectl has its cache there. Services have no HOME.
+# kubectl keeps its cache in HOME, which services do not set.
 export HOME="${HOME:-/root}"
 node=${NODE_NAME:-$(uname -n | tr '[:upper:]' '[:lower:]')}
 
-# Without any file, kubectl asks localhost:8080.
+# Without a kubeconfig, kubectl would fall back to localhost:8080.
 has_config() (
   set -f
   IFS=:
@@ -17,7 +17,7 @@ has_config() (
 )
 
 # Prints why kubectl failed. The agent reports the first 500 characters, so pods with the same error share a line. A failed
-# attempt tells more about its pod than the final timeout.
+# eviction is more informative than the final timeout.
 explain() {
   awk -F '"' '
     { last = $0 }
@@ -50,9 +50,9 @@ fail() {
   exit 1
 }
 
-output="cannot read the kubeconfig $KUBECONFIG: set KUBECONFIG to the file of the kubelet"
+output="cannot read the kubeconfig $KUBECONFIG; set KUBECONFIG to the kubelet's kubeconfig"
 has_config || fail
-# Fails after 10 s if the API server does not answer. Other commands try it several times.
+# Fails after 10 s if the API server is unreachable, whereas other commands would retry several times.
 run get --raw "/api/v1/nodes/$node" || fail
 run get node "$node" --output \
   'jsonpath=drained={.metadata.annotations.lockstep/drained} unschedulable={.spec.unschedulable}' || fail
@@ -66,7 +66,7 @@ esac
 set -- drain "$node" --ignore-daemonsets --delete-emptydir-data --timeout=9m "$@"
 if ! run "$@"; then
   case $output in
-    # A pod has moved to another node meanwhile. No other pod is left, so the second drain takes seconds.
+    # A pod moved to another node during the drain. No others are left, so the second drain takes seconds.
     *'can only evict pods with spec.nodeName set to itself'*) run "$@" --timeout=30s || fail ;;
     *) fail ;;
   esac
@@ -74,5 +74,5 @@ fi
 
 run get node "$node" --output 'jsonpath=unschedulable={.spec.unschedulable}' || fail
 case $output in *unschedulable=true*) exit ;; esac
-output="somebody has uncordoned the node $node during the drain, so it may have new pods"
+output="someone uncordoned node $node during the drain, so it may have new pods"
 fail

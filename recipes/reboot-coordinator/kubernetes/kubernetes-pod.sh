@@ -1,8 +1,8 @@
 # Prepares kubectl in a pod, for kubernetes-agent.sh and kubernetes-departures.sh. Sets $programs to a new directory, and
-# $cluster to a name of this cluster: a fleet may have other clusters, and hosts that are no nodes.
+# $cluster to an identifier for this cluster, since a fleet may also include other clusters and non-Kubernetes hosts.
 programs=$(mktemp -d)
 
-# The account of the pod. kubectl would find it by itself, but not with the option --request-timeout.
+# Use the pod's service account. kubectl normally finds it automatically, but not when --request-timeout is set.
 if [ -z "${KUBECONFIG:-}" ]; then
   export KUBECONFIG="$programs/kubeconfig"
   account=/var/run/secrets/kubernetes.io/serviceaccount

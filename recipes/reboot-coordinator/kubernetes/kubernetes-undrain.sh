@@ -1,6 +1,6 @@
 #!/bin/sh
-# Waits until this Kubernetes node is ready, and uncordons it if kubernetes-drain.sh has cordoned it: the --undrain command
-# of the reboot agent, which ends it after --hook-timeout.
+# Waits until this Kubernetes node is ready, then uncordons it if kubernetes-drain.sh cordoned it. This is the reboot
+# agent's --undrain command, and the agent terminates it after --hook-timeout.
 set -u
 
 export KUBECONFIG="${KUBECONFIG:-/etc/kubernetes/kubelet.conf}"
@@ -8,7 +8,7 @@ export HOME="${HOME:-/root}"
 node=${NODE_NAME:-$(uname -n | tr '[:upper:]' '[:lower:]')}
 boot=$(cat /proc/sys/kernel/random/boot_id)
 
-# Without any file, kubectl asks localhost:8080.
+# Without a kubeconfig, kubectl would fall back to localhost:8080.
 has_config() (
   set -f
   IFS=:
@@ -21,7 +21,7 @@ run() {
   has_config && output=$(kubectl --request-timeout=10s "$@" 2>&1)
 }
 
-# After a fast reboot, the API server still has the status from before, with the old boot id.
+# After a fast reboot, the API server still reports the previous status, with the old boot ID.
 is_ready() {
   run get node "$node" --output \
     'jsonpath=ready={.status.conditions[?(@.type=="Ready")].status} boot={.status.nodeInfo.bootID} drained={.metadata.annotations.lockstep/drained}'
@@ -38,7 +38,7 @@ uncordon() {
 last=
 until is_ready && uncordon; do
   line=$(printf '%s\n' "$output" | tail -n 1)
-  if [ "$line" != "$last" ]; then echo "waiting for the node $node: $line" >&2; fi
+  if [ "$line" != "$last" ]; then echo "waiting for node $node: $line" >&2; fi
   last=$line
   sleep 2
 done

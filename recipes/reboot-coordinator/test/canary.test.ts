@@ -27,11 +27,11 @@ test('hosts reboot into a version after the canary group has run it for the set 
   await fleet.pass(20 * minuteMs);
   first.habits.installed = 'v2';
   await fleet.inState('web-1', 'waiting');
-  assert.equal(await whyNot(fleet, 'web-1'), 'no host of the group early runs v2 yet');
+  assert.equal(await whyNot(fleet, 'web-1'), 'no host in canary group early is running v2 yet');
   canary.habits.installed = 'v2';
   await fleet.inState('early-1', 'done');
   await fleet.pass(50 * minuteMs);
-  assert.equal(await whyNot(fleet, 'web-1'), 'the group early still tries v2');
+  assert.equal(await whyNot(fleet, 'web-1'), 'canary group early is still testing v2');
   // A host that reboots into the version that it runs does not wait behind it.
   Object.assign(second, { target: async () => 'v1' });
   await fleet.run(fleet.operator.now('web-2'));
@@ -56,7 +56,7 @@ test('a version that failed in the canary group reaches no other group until an 
   await fleet.pass(minuteMs);
   assert.equal(
     (await fleet.host('web-1')).whyNot?.[0]?.message,
-    'version v2 is stopped, since early-1 has failed (no network); hosts take a newer version by themselves; after any other repair: lockstep reboot resume --os-version v2',
+    'version v2 is blocked: early-1 has failed (no network); a newer version will roll out automatically; to retry this one, run: lockstep reboot resume --os-version v2',
   );
   await fleet.run(fleet.operator.resume({ version: 'v2' }));
   await fleet.inState('web-1', 'done');
@@ -69,13 +69,13 @@ test('a canary group must exist, must not wait in a circle, and cannot be remove
   await assert.rejects(set('web', 'erly'), /unknown group "erly"; declared groups are early, web/);
   await assert.rejects(
     set('early', 'web'),
-    /the group early would wait for itself: early, web, early/,
+    /the canary groups would form a cycle for group early: early, web, early/,
   );
   await fleet.group('spare', { limit: { count: 1 } });
   await fleet.group('web', { canary: 'spare' });
   await assert.rejects(
     fleet.run(fleet.operator.removeGroup('spare')),
-    /the group web waits for it; first lockstep reboot groups set web --no-canary/,
+    /group web uses this group as its canary; first run: lockstep reboot groups set web --no-canary/,
   );
 });
 
@@ -86,13 +86,10 @@ test('a canary that is dead has not tried its version, and after a crash its tim
   await fleet.inState('early-1', 'done');
   canary.crash(12 * minuteMs);
   await fleet.pass(11 * minuteMs);
-  assert.equal(
-    await whyNot(fleet, 'web-1'),
-    'in the group early, the canary early-1 gives no sign of life',
-  );
+  assert.equal(await whyNot(fleet, 'web-1'), 'in group early, canary early-1 is not responding');
   await fleet.pass(5 * minuteMs);
   await fleet.run(fleet.operator.resume({ version: 'v2' }));
-  assert.equal(await whyNot(fleet, 'web-1'), 'the group early still tries v2');
+  assert.equal(await whyNot(fleet, 'web-1'), 'canary group early is still testing v2');
   await fleet.inState('web-1', 'done');
 });
 
@@ -107,7 +104,7 @@ test('the time in which a canary was red does not count, also after its rollback
   await fleet.run(fleet.operator.now('early-1'));
   await fleet.pass(15 * minuteMs);
   assert.equal(canary.running, 'v1');
-  assert.equal(await whyNot(fleet, 'web-1'), 'no host of the group early runs v2 yet');
+  assert.equal(await whyNot(fleet, 'web-1'), 'no host in canary group early is running v2 yet');
 });
 
 test('hosts wait while a canary is down with their version, also if its failure has stopped nothing', async (t) => {
@@ -123,10 +120,7 @@ test('hosts wait while a canary is down with their version, also if its failure 
   await fleet.inState('early-2', 'failed');
   first.habits.installed = 'v2';
   await fleet.pass(5 * minuteMs);
-  assert.match(
-    (await whyNot(fleet, 'web-1')) ?? '',
-    /^in the group early, the canary early-2 has failed/,
-  );
+  assert.match((await whyNot(fleet, 'web-1')) ?? '', /^in group early, canary early-2 has failed/);
 });
 
 test('an ordered host need not wait for a canary that has never run its present version', async (t) => {

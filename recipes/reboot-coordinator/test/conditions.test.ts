@@ -77,7 +77,7 @@ test('a condition is checked again after the host before has drained', async (t)
   await fleet.pass(5_000);
   assert.match(
     (await fleet.host('es-2')).whyNot?.[0]?.message ?? '',
-    /the conditions are checked again when es-1 has drained/,
+    /the conditions will be rechecked once es-1 has drained/,
   );
   await fleet.until(({ hosts }) => hosts.every(({ state }) => state === 'done'), 600_000);
   assert.equal(fleet.monitor.mostDown.get('es'), 1);

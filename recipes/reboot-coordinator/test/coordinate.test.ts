@@ -46,8 +46,11 @@ test('a coordinator with a wrong clock hands over to a candidate with a right on
   addCandidate(t, fleet, 'k1', 2 * hourMs);
   await fleet.pass(10_000);
   const { warnings, groups } = await fleet.status();
-  assert.deepEqual(warnings, ["the clock of k1 is 7200 s ahead of the store's"]);
-  assert.match(groups[0]?.blocks[0]?.message ?? '', /the clock of k1 is .*, and it coordinates/);
+  assert.deepEqual(warnings, ["the clock on k1 is 7200 s ahead of the store's"]);
+  assert.match(
+    groups[0]?.blocks[0]?.message ?? '',
+    /the clock on k1 is .*, and that host is the coordinator/,
+  );
   addCandidate(t, fleet, 'k2', 0);
   await fleet.inState('web-1', 'done', 150_000);
   assert.deepEqual((await fleet.status()).warnings, warnings, 'k1 is still named');
@@ -64,7 +67,7 @@ test('a coordinator whose clock becomes wrong hands over, and status no longer n
   await fleet.run(fleet.operator.resume('fleet'));
   await fleet.inState('web-1', 'done', 150_000);
   assert.deepEqual((await fleet.status()).warnings, [
-    "the clock of k1 is 3600 s behind the store's",
+    "the clock on k1 is 3600 s behind the store's",
   ]);
   setClock(0);
   await fleet.pass(70_000);
@@ -135,8 +138,8 @@ test('a fleet whose records come from another store is paused until an operator 
     ({ kind }) => kind === 'granted' || kind === 'stands still',
   );
   assert.deepEqual(
-    rows.map(historySentence).map((text) => text.slice(0, 46)),
-    ['the fleet needs you: the store was restored or'],
+    rows.map(historySentence).map((text) => text.slice(0, 52)),
+    ['the fleet needs attention: the store was restored or'],
   );
   await fleet.run(fleet.operator.resume('fleet'));
   fleet.killCoordinator(1);

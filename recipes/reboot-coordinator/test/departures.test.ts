@@ -29,7 +29,7 @@ test('a host whose agent is stopped for good counts as down at first, and then l
   const row = (await fleet.history()).find(({ kind }) => kind === 'decommissioned');
   assert.deepEqual(
     [row?.host, row?.by, row?.reason],
-    ['web-1', 'coordinator', 'its agent was stopped for good'],
+    ['web-1', 'coordinator', 'its agent was stopped permanently'],
   );
 });
 
@@ -98,7 +98,7 @@ test('the pause of a host lasts although the host is removed, until an operator 
   await fleet.pass(3 * hourMs);
   assert.deepEqual(await idsIn(fleet), []);
   const [removed] = (await fleet.history()).filter(({ kind }) => kind === 'decommissioned');
-  assert.match(removed?.reason ?? '', /; its pause lasts until .*reboot resume --host web-1$/);
+  assert.match(removed?.reason ?? '', /; it stays paused until .*reboot resume --host web-1$/);
   machine.habits.installed = 'v2';
   machine.startAgent();
   await fleet.inState('web-1', 'waiting');
@@ -124,7 +124,10 @@ test('a decommissioned host that was paused for a repair does not reboot when it
   // The new disk has another secret.
   await fleet.run(fleet.operator.decommission('web-1', ''));
   const removed = (await fleet.history()).at(-1);
-  assert.equal(removed?.reason, 'its pause lasts until lockstep reboot resume --host web-1');
+  assert.equal(
+    removed?.reason,
+    'it stays paused until you run: lockstep reboot resume --host web-1',
+  );
   machine.habits.installed = 'v2';
   machine.startAgent();
   const { whyNot } = await fleet.inState('web-1', 'waiting');

@@ -62,7 +62,7 @@ test('an agent that waits in an undeclared group is recorded once, also if the c
   const rows = (await fleet.history()).filter(({ kind }) => kind === 'unknown group');
   assert.deepEqual(
     rows.map(({ host, group, reason }) => [host, group, reason]),
-    [[host.id, 'wbe', 'lockstep reboot groups set wbe --limit 1']],
+    [[host.id, 'wbe', 'to declare it, run: lockstep reboot groups set wbe --limit 1']],
   );
 });
 

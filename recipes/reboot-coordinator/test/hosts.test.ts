@@ -86,7 +86,7 @@ test('a host waits longer after each drain that fails, until an order or another
   host.need({ needed: 'yes', reason: 'kernel' });
   assert.equal(await pauseAfter(1), 5);
   assert.equal(await pauseAfter(2), 10);
-  assert.ok(host.said.includes('next try in 10 min'));
+  assert.ok(host.said.includes('retrying in 10 min'));
   // The record keeps the pause for the next run of the agent.
   host.killAgent();
   host.startAgent();
@@ -137,7 +137,7 @@ test('a grant is released when the host does not use it in time', async (t) => {
   await fleet.inState('web-2', 'done');
   const row = (await fleet.history()).find(({ kind }) => kind === 'given back');
   assert.equal(row?.host, 'web-1');
-  assert.match(row?.reason ?? '', /did not begin in time/);
+  assert.match(row?.reason ?? '', /did not start draining in time/);
   assert.equal(first.boots, 1);
 });
 
@@ -171,7 +171,7 @@ test('a host returns its slot when it does not go down after the reboot command'
   first.habits.installed = 'v2';
   await fleet.pass(300_000);
   const row = (await fleet.history()).find(({ kind }) => kind === 'given back');
-  assert.match(row?.reason ?? '', /has not gone down within/);
+  assert.match(row?.reason ?? '', /did not go down within/);
   assert.ok(!(await fleet.status()).groups.some(({ isBreakerOpen }) => isBreakerOpen));
 });
 
@@ -211,7 +211,7 @@ test('a reboot fails but the slot is released when the host boots into its old v
   await fleet.pass(600_000);
   const failures = (await fleet.history()).filter(({ kind }) => kind === 'failed');
   assert.equal(failures.length, 1);
-  assert.match(failures[0]?.reason ?? '', /runs v1 instead of v2/);
+  assert.match(failures[0]?.reason ?? '', /running v1 instead of v2/);
   assert.equal(machines.filter(({ boots }) => boots > 1).length, 1);
   assert.equal((await fleet.status()).groups[0]?.taken, 0, 'it serves, so it takes no slot');
 });
@@ -248,7 +248,7 @@ test('a second machine with the same id is refused, and recorded in the history'
   await ready(fleet, 1);
   const clone = fleet.twin('web-1', { group: 'web' });
   await fleet.pass(120_000);
-  assert.match(String(clone.agentEnd), /another live machine uses the id/);
+  assert.match(String(clone.agentEnd), /another running machine has ID/);
   assert.ok((await fleet.history()).some(({ kind }) => kind === 'id in use twice'));
   first.habits.installed = 'v2';
   clone.habits.installed = 'v2';
@@ -288,7 +288,7 @@ test('an operator confirms a host that returns on other hardware and without its
   const first = fleet.add('web-1', { group: 'web', credential: 'one' });
   const second = fleet.add('web-2', { group: 'web' });
   await ready(fleet, 2);
-  await assert.rejects(fleet.run(fleet.operator.confirm('web-1')), /no other machine asks to be/);
+  await assert.rejects(fleet.run(fleet.operator.confirm('web-1')), /no other machine claims to be/);
   first.habits.comesUp = () => {
     first.credential = 'two';
     first.machine = async () => ({ hardware: 'new board', uptimeMs: 1_000_000 });
@@ -301,7 +301,7 @@ test('an operator confirms a host that returns on other hardware and without its
   const refused = await fleet.host('web-1');
   assert.match(
     hostLines(refused, fleet.cluster.now).join('\n'),
-    /another machine \(boot web-1 boot 2\) asks to be this host: its secret is different, its hardware is different, it was running before the reboot \(first seen \d+ s ago\); .*confirm web-1; /,
+    /another machine \(boot web-1 boot 2\) claims to be this host: its secret is different, its hardware is different, it was already running before the reboot \(first seen \d+ s ago\); .*confirm web-1; /,
   );
   const { why } = await fleet.run(fleet.operator.confirm('web-1', 'new mainboard'));
   assert.match(why, /secret/);
@@ -316,7 +316,7 @@ test('an operator confirms a host that returns on other hardware and without its
   await fleet.inState('web-2', 'done');
   const row = (await fleet.history()).find(({ kind }) => kind === 'confirmed');
   assert.deepEqual([row?.by, row?.grant], ['tester', grant?.id]);
-  assert.match(row?.reason ?? '', /boot web-1 boot 2 \(its secret.*\): new mainboard$/);
+  assert.match(row?.reason ?? '', /boot ID web-1 boot 2 \(its secret.*\): new mainboard$/);
 });
 
 test('an operator chooses one of several refused machines, and the others stay refused', async (t) => {
@@ -349,8 +349,8 @@ test('an operator chooses one of several refused machines, and the others stay r
   );
   const shown = hostLines(await fleet.host('web-1'), fleet.cluster.now).join('\n');
   assert.match(shown, /confirm web-1 --boot-id twin 1 of web-1 boot 2;/);
-  await assert.rejects(choose(), /several machines ask.*--boot-id twin 1 .*--boot-id twin 2 /);
-  await assert.rejects(choose('twin 1 of web-1 boot 1'), /no machine in the boot/);
+  await assert.rejects(choose(), /several machines claim.*--boot-id twin 1 .*--boot-id twin 2 /);
+  await assert.rejects(choose('twin 1 of web-1 boot 1'), /no machine with boot ID/);
   assert.equal((await choose(one.currentBoot)).bootId, one.currentBoot);
   other.superviseAgent();
   await fleet.pass(60_000);
@@ -435,13 +435,13 @@ test('a boot that began before the reboot does not prove that the host is back',
   const clone = fleet.twin('web-1', { group: 'web' });
   clone.habits.hasHardwareId = false;
   await fleet.pass(120_000);
-  assert.match(String(clone.agentEnd), /another live machine uses the id/);
+  assert.match(String(clone.agentEnd), /another running machine has ID/);
   first.habits.downMs = 600_000;
   first.habits.installed = 'v2';
   await fleet.inState('web-1', 'rebooting');
   clone.startAgent();
   await fleet.pass(120_000);
-  assert.match(String(clone.agentEnd), /it was running before the reboot/);
+  assert.match(String(clone.agentEnd), /it was already running before the reboot/);
   assert.equal((await fleet.host('web-1')).state, 'rebooting');
   await fleet.inState('web-1', 'done');
 });
@@ -588,10 +588,13 @@ test('status says why a host does not go on after its reboot, and that its agent
   machine.habits.installed = 'v2';
   await fleet.inState('web-1', 'verifying');
   await fleet.pass(10_000);
-  assert.equal(delayText(await fleet.host('web-1')), 'a check is red: the port is closed');
+  assert.equal(delayText(await fleet.host('web-1')), 'a check is failing: the port is closed');
   machine.killAgent();
   await fleet.pass(100_000);
-  assert.equal(delayText(await fleet.host('web-1')), 'its agent gives no sign of life: start it');
+  assert.equal(
+    delayText(await fleet.host('web-1')),
+    'its agent is not responding; start the agent',
+  );
   machine.turnRed(undefined);
   machine.startAgent();
   const { unfit } = await fleet.inState('web-1', 'done');
@@ -650,7 +653,7 @@ test('an agent refuses texts that would make its record unreadable', async (t) =
   };
   await assert.rejects(
     fleet.run(new Agent(fleet.client, bootless).run(new AbortController().signal)),
-    /the host has no boot id/,
+    /the host has no boot ID/,
   );
 });
 
@@ -675,6 +678,6 @@ test('a version that is installed between the request and the reboot is no failu
   const failed = (await fleet.history()).filter(({ kind }) => kind === 'failed');
   assert.deepEqual(
     failed.map(({ reason }) => reason),
-    ['it serves again, but runs v3 instead of v4'],
+    ['it is back in service, but running v3 instead of v4'],
   );
 });

@@ -40,7 +40,7 @@ test('during an installation a host asks for no slot, even by order, and nobody 
   assert.deepEqual(await rowsOf(fleet, a.id), ['ordered']);
   assert.match(
     await patchedText(fleet),
-    /^not patched\n.*wait for a reboot.*\n.*web-1 for 50 min: dpkg is at work/,
+    /^not patched\n.*are waiting to reboot.*\n.*web-1 for 50 min: dpkg is at work/,
   );
   await fleet.pass(12 * minuteMs);
   assert.deepEqual((await rowsOf(fleet, a.id)).sort(), ['cannot tell', 'ordered']);
@@ -61,7 +61,7 @@ test('a waiting host keeps its request during an installation, and lets the next
   await fleet.inState(b.id, 'done');
   assert.deepEqual(await rowsOf(fleet, a.id), []);
   assert.equal((await fleet.host(a.id)).request?.at, request?.at);
-  assert.match(await statusText(fleet, a.id), /why it does not reboot:\n {2}dpkg is at work/);
+  assert.match(await statusText(fleet, a.id), /why it is not rebooting:\n {2}dpkg is at work/);
 });
 
 test('an installation that begins just before the grant delays the drain, without a failure', async (t) => {
@@ -179,7 +179,10 @@ test('a host that cannot list its services does not reboot', async (t) => {
   a.habits.installed = 'v2';
   await fleet.pass(2 * minuteMs);
   assert.equal(a.boots, 1);
-  assert.match(await statusText(fleet, a.id), /cannot tell which services run: no bus/);
+  assert.match(
+    await statusText(fleet, a.id),
+    /cannot determine which services are running: no bus/,
+  );
 });
 
 test('status says "no checks" until the group has one, and the agent never says "green"', async (t) => {
@@ -191,7 +194,7 @@ test('status says "no checks" until the group has one, and the agent never says 
   a.habits.installed = 'v2';
   await fleet.inState(a.id, 'done');
   assert.match(await statusText(fleet, a.id), /no checks/);
-  assert.doesNotMatch(a.said.join('\n'), /green/);
+  assert.doesNotMatch(a.said.join('\n'), /passing/);
   await fleet.group('web', { checks: ['tcp:127.0.0.1:80'] });
   assert.doesNotMatch(await statusText(fleet, a.id), /no checks/);
 });
@@ -205,7 +208,7 @@ test('status names what a drain waits for, and the time that is left', async (t)
   a.habits.installed = 'v2';
   await fleet.inState(a.id, 'draining');
   await fleet.pass(2 * minuteMs);
-  assert.match(await statusText(fleet, a.id), /it waits for alice, for at most [23] ?m.* more/);
+  assert.match(await statusText(fleet, a.id), /it is waiting for alice \(up to [23] ?m.* more\)/);
 });
 
 test('status names the red check of an overdue host that has come back, and a later reason', async (t) => {
@@ -213,10 +216,13 @@ test('status names the red check of an overdue host that has come back, and a la
   Object.assign(a.habits, { installed: 'v2', downMs: 2 * minuteMs });
   a.habits.goesDown = () => a.turnRed('port 80 is closed');
   await fleet.pass(4 * minuteMs);
-  assert.match(await statusText(fleet, a.id), /overdue[\s\S]*a check is red: port 80 is closed/);
+  assert.match(
+    await statusText(fleet, a.id),
+    /overdue[\s\S]*a check is failing: port 80 is closed/,
+  );
   a.turnRed('status 500');
   await fleet.pass(15_000);
-  assert.match(await statusText(fleet, a.id), /a check is red: status 500/);
+  assert.match(await statusText(fleet, a.id), /a check is failing: status 500/);
 });
 
 test('status and patched name a clone for as long as it lives, also after a restart of the true agent', async (t) => {
@@ -230,15 +236,12 @@ test('status and patched name a clone for as long as it lives, also after a rest
   a.killAgent();
   a.startAgent();
   await fleet.pass(15_000);
-  assert.match(
-    await statusText(fleet, a.id),
-    /the machine copy .* has the same id.*dbus\/machine-id/,
-  );
-  assert.match(await patchedText(fleet), /^not known to be patched[\s\S]*the machine copy/);
+  assert.match(await statusText(fleet, a.id), /machine copy .* has the same ID.*dbus\/machine-id/);
+  assert.match(await patchedText(fleet), /^not known to be patched[\s\S]*machine copy/);
   const rows = (await fleet.history()).filter(({ kind }) => kind === 'id in use twice');
   assert.deepEqual(
     rows.map(({ reason }) => reason?.split(',')[0]),
-    ['the machine copy has the id of web-1'],
+    ['machine copy has the same ID as web-1'],
   );
   clone.remove();
   await fleet.pass(15 * minuteMs);

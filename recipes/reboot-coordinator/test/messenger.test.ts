@@ -47,7 +47,7 @@ test('a store that has died with the coordinator is reported, and later once mor
   await fleet.pass(20 * minuteMs);
   assert.match(
     heard.map(({ text }) => text).join('|'),
-    /^the fleet needs you: the store has not worked for web-\d for 5 min[^|]*$/,
+    /^the fleet needs attention: the store has been unavailable to web-\d for 5 min[^|]*$/,
   );
   await fleet.pass(15 * minuteMs);
   assert.deepEqual([heard.length, heard[1]?.id], [2, heard[0]?.id]);
@@ -87,10 +87,10 @@ test('a host that waits is reported each week, also during a pause', async (t) =
   assert.deepEqual(
     heard
       .filter(({ kind }) => kind === 'long wait')
-      .map(({ text }) => text.replace(/; lockstep.*/, '')),
+      .map(({ text }) => text.replace(/; to continue, run lockstep.*/, '')),
     [7, 14].map(
       (days) =>
-        `web-1 (web) has waited too long for its reboot: ${days} days: the group "web" is paused by tester: the sale`,
+        `web-1 (web) has been waiting too long to reboot: ${days} days: group "web" is paused by tester: the sale`,
     ),
   );
 });
@@ -99,13 +99,16 @@ test('neither the operator nor the history shows the secret of a webhook', async
   const { fleet } = await startWeb(t);
   assert.deepEqual(await fleet.run(fleet.operator.webhooks()), ['https://chat.example/…']);
   assert.doesNotMatch(JSON.stringify([await fleet.history(), await fleet.status()]), /secret/);
-  await assert.rejects(fleet.run(fleet.operator.setWebhooks(['chat.example'])), /is not a URL/);
+  await assert.rejects(
+    fleet.run(fleet.operator.setWebhooks(['chat.example'])),
+    /is not a valid URL/,
+  );
   await fleet.run(fleet.operator.setWebhooks([]));
   assert.deepEqual(await fleet.run(fleet.operator.webhooks()), []);
 });
 
 for (const [isPermanent, text] of [
-  [true, /^the webhook at https:\/\/chat.example refuses its messages \(status 404\)/],
+  [true, /^the webhook at https:\/\/chat.example is rejecting messages \(status 404\)/],
   [false, /^web-\d cannot deliver to the webhook at https:\/\/chat.example \(status 404\)/],
 ] as const) {
   test(`the status names a webhook that ${isPermanent ? 'refuses' : 'is away'}, until a message arrives`, async (t) => {
@@ -131,8 +134,6 @@ test('a host that stays red is told after ten minutes, although no host waits', 
   await fleet.pass(12 * minuteMs);
   assert.deepEqual(
     heard.map(({ text }) => text),
-    [
-      'web-1 (web) may stay unpatched: a check is red: it answers 503; correct the host or the check',
-    ],
+    ['web-1 (web) may be unpatched: a check is failing: it answers 503; fix the host or the check'],
   );
 });

@@ -213,7 +213,7 @@ describe('the notifier', () => {
       [first, first, first, first, first, second],
     );
     assert.deepEqual(notifier.counts, { sent: 2, failed: 4, refused: 0, lost: 0 });
-    assert.match(fleet.troubles.join(), /notification of "granted" to http:.*retried.*status 500/);
+    assert.match(fleet.troubles.join(), /"granted" notification to http:.*retried.*status 500/);
     assert.doesNotMatch(fleet.troubles.join(), /hook/, 'the path may be a secret');
   });
 
@@ -433,13 +433,13 @@ describe('the notifier', () => {
 
   test('throws with an example when a URL is invalid', () => {
     for (const [url, why] of [
-      ['hooks.example', /"hooks\.example" is not a URL; write one such as https:/],
-      ['ftp://hooks.example/', /must begin with http: or https:, not ftp:/],
-      ['https://me:secret@hooks.example/', /must not contain a user and password/],
+      ['hooks.example', /"hooks\.example" is not a valid URL; expected something like https:/],
+      ['ftp://hooks.example/', /must start with http: or https:, not ftp:/],
+      ['https://me:secret@hooks.example/', /must not contain a username or password/],
     ] as const) {
       assert.throws(() => new Notifier(member.client, { urls: [url] }), why);
     }
     const twice = ['https://hooks.example/1', 'https://hooks.example/1'];
-    assert.throws(() => new Notifier(member.client, { urls: twice }), /given twice/);
+    assert.throws(() => new Notifier(member.client, { urls: twice }), /specified twice/);
   });
 });

@@ -26,7 +26,7 @@ test('a pause with an end is over at that time, and its group continues', async 
   await fleet.inState('web-1', 'waiting');
   assert.match(
     (await fleet.status()).groups[0]?.blocks[0]?.message ?? '',
-    /^the group "web" is paused by tester: the sale, until \w+ \S+ \S+ UTC; lockstep reboot resume --group web$/,
+    /^group "web" is paused by tester: the sale, until \w+ \S+ \S+ UTC; to continue, run lockstep reboot resume --group web$/,
   );
   await fleet.pass(1.5 * hourMs);
   assert.deepEqual(await kindsOf(fleet, 'web-1'), ['paused'], 'the pause of the host is over');
@@ -151,7 +151,7 @@ test('a version that an operator has paused is installed on no host until it is 
   assert.deepEqual(
     (await fleet.status()).versionBlocks?.map(({ message }) => message),
     [
-      'version v2 is paused by tester: breaks the network card; lockstep reboot resume --os-version v2',
+      'version v2 is paused by tester: breaks the network card; to continue, run lockstep reboot resume --os-version v2',
     ],
   );
   await fleet.run(fleet.operator.resume({ version: 'v2' }));
@@ -202,7 +202,7 @@ test('one host reboots outside of the windows by order, within the limit, and no
   const ordered = (await fleet.history()).find(
     ({ kind, host }) => kind === 'ordered' && host === 'web-2',
   );
-  assert.equal(ordered?.reason, 'outside of the windows: an exploit');
+  assert.equal(ordered?.reason, 'outside the maintenance windows: an exploit');
 });
 
 test('an order to reboot outside of the windows ends after an hour', async (t) => {
@@ -222,6 +222,6 @@ test('an order to reboot outside of the windows ends after an hour', async (t) =
   const [end] = (await fleet.history()).filter(({ kind }) => kind === 'resumed');
   assert.deepEqual(
     [end?.host, end?.by, end?.reason],
-    ['web-2', 'coordinator', 'the order to reboot now is over'],
+    ['web-2', 'coordinator', 'the reboot request expired'],
   );
 });

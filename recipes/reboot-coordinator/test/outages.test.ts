@@ -46,7 +46,7 @@ test('a host that never returns becomes overdue, keeps its slot and is recorded 
   assert.equal(waiting.state, 'waiting');
   assert.ok(
     waiting.whyNot?.some(
-      ({ kind, message }) => kind === 'full' && /^web-1 is not back in time/.test(message),
+      ({ kind, message }) => kind === 'full' && /^web-1 is overdue/.test(message),
     ),
   );
   const rows = await fleet.history();

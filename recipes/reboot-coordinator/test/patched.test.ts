@@ -33,16 +33,16 @@ async function metricsOf(fleet: TestFleet): Promise<string> {
 test('a broken source shows in the status, the history, a metric and the report, until it answers', async (t) => {
   const { fleet, machines } = await startWeb(t);
   assert.deepEqual(patchLines(patchReport(await fleet.status()), 10), [
-    'patched: 3 hosts need no reboot',
-    'not checked: whether updates wait to be installed, unless the agent has --install',
-    'not checked: whether services still run replaced libraries, unless the host has needrestart',
+    'patched: 3 hosts, no reboots needed',
+    'not checked: updates that are not installed yet (unless the agent uses --install)',
+    'not checked: services still using outdated libraries (unless the host has needrestart)',
   ]);
   machines[0].need({ needed: 'unknown', why: 'exit code 127' });
   await fleet.pass(300_000);
   const sentence = 'cannot tell whether it needs a reboot: exit code 127';
   assert.equal(hostLines(await fleet.host('web-1'), 0).at(-1), sentence);
   assert.deepEqual(await told(fleet, 'cannot tell'), [
-    'web-1 (web) may stay unpatched: exit code 127',
+    'web-1 (web) may be unpatched: exit code 127',
   ]);
   assert.match(await metricsOf(fleet), /hosts_cannot_tell{group="web"} 1/);
   const { isPatched, unknown } = patchReport(await fleet.status());
@@ -78,7 +78,7 @@ test('an agent that stays away is reported once', async (t) => {
   await fleet.pass(1_200_000);
   assert.match(
     (await told(fleet, 'cannot tell')).join('\n'),
-    /^web-1 .* its agent gives no sign of life.*$/,
+    /^web-1 .* its agent is not responding.*$/,
   );
   assert.equal(patchReport(await fleet.status()).isPatched, false);
 });
@@ -99,7 +99,7 @@ test('a group without a coordinator stands still in the metric and the history',
   machine?.need({ needed: 'yes', reason: 'a new kernel' });
   await fleet.pass(300_000);
   assert.match(metrics(), /stands_still{group="web"} 1/);
-  assert.match((await told(fleet, 'stands still')).join('\n'), /^.*no coordinator runs.*$/);
+  assert.match((await told(fleet, 'stands still')).join('\n'), /^.*no coordinator is running.*$/);
   fleet.addCoordinator();
   await fleet.inState('web-1', 'verifying');
   assert.match(metrics(), /stands_still{group="web"} 0/);
@@ -118,7 +118,7 @@ test('each standstill of a group is reported once, also while its window is clos
     assert.match(await metricsOf(fleet), /stands_still{group="web"} 1/);
     assert.match(
       patchReport(await fleet.status()).standstills[0]?.why ?? '',
-      /^web-2 fails its checks, so web-1 .*waits?$/,
+      /^web-2 is failing its checks, so web-1 .*(is|are) waiting$/,
     );
     machines[1].turnRed(undefined);
     await fleet.pass(60_000);
@@ -144,7 +144,7 @@ test('a limit above the number of agents counts as 1 until it is confirmed', asy
   assert.equal(await update('v2'), 1);
   assert.match(
     (await fleet.status()).groups[0]?.heldBack ?? '',
-    /25 counts as 1.*groups set db --yes$/,
+    /25 is treated as 1.*groups set db --yes$/,
   );
   await set({}, { holdBackMs: 0 });
   await set({ limit: { count: 25 } }, slowly);
@@ -248,7 +248,7 @@ test('a host whose target command fails waits while a version is paused, and a p
   await fleet.run(fleet.operator.pause({ version: 'v2' }, 'it is broken'));
   machines[0].need({ needed: 'yes', reason: 'an update', targetFault: 'exit code 1' });
   await fleet.pass(120_000);
-  assert.match((await told(fleet, 'stands still')).join(), /may be v2.*exit code 1$/);
+  assert.match((await told(fleet, 'stands still')).join(), /could be v2.*exit code 1$/);
   assert.deepEqual(await told(fleet, 'granted'), []);
   await fleet.run(fleet.operator.resume({ version: 'v2' }));
   await fleet.inState('web-1', 'rebooting');
@@ -261,7 +261,7 @@ test('an ordered host that cannot tell its target waits while a version is pause
   await fleet.run(fleet.operator.pause({ version: 'v2' }, 'it is broken'));
   await fleet.run(fleet.operator.now('web-1', ''));
   await fleet.pass(120_000);
-  assert.match((await told(fleet, 'stands still')).join(), /may be v2/);
+  assert.match((await told(fleet, 'stands still')).join(), /could be v2/);
   assert.deepEqual(await told(fleet, 'granted'), []);
 });
 

@@ -65,7 +65,7 @@ test('only one host more than before goes down for some time if the limit is rai
   assert.equal(groups[0]?.taken, 2);
   assert.match(
     hosts.at(-1)?.whyNot?.[0]?.message ?? '',
-    /tester has let more hosts of the group "web" go down .* groups set web --yes lets the others/,
+    /tester just raised the limit for group "web", .* to let the others start immediately, run: lockstep reboot groups set web --yes/,
   );
   await fleet.pass(110_000);
   assert.equal((await fleet.status()).groups[0]?.taken, 4);
@@ -136,7 +136,7 @@ test('an operator opens a group outside of its windows for some time', async (t)
   await fleet.pass(100_000);
   assert.equal((await fleet.status()).groups[0]?.opening?.isOpen, false);
   await assert.rejects(fleet.run(operator.openGroup('web', '')), /requires a reason/);
-  await assert.rejects(fleet.run(operator.closeGroup('web')), /was not opened/);
+  await assert.rejects(fleet.run(operator.closeGroup('web')), /has not been opened/);
   await fleet.run(operator.openGroup('web', 'CVE', { forMs: 200_000 }));
   await fleet.pass(190_000);
   const [group] = (await fleet.status()).groups;
@@ -165,7 +165,7 @@ test('repeated failures open the breaker of the group until an operator resumes 
   const waiting = (await fleet.status()).hosts.find(({ state }) => state === 'waiting');
   assert.match(
     waiting?.whyNot?.[0]?.message ?? '',
-    /is stopped, since \S+ has failed .*does not start.* and \S+ has failed/,
+    /is halted: \S+ has failed .*does not start.* and \S+ has failed/,
   );
   for (const { habits } of machines) habits.checks = () => ({ isGreen: true });
   await fleet.run(fleet.operator.resume({ group: 'web' }, 'the app is mended'));
@@ -256,7 +256,7 @@ test('hosts with store members reboot one at a time, and only while all members 
   await fleet.until(({ hosts }) => hosts.every(({ state }) => state === 'waiting'));
   await fleet.pass(30_000);
   const { whyNot = [] } = await fleet.host('store-1');
-  assert.match(whyNot[0]?.message ?? '', new RegExp(`the member ${ill.name} does not answer`));
+  assert.match(whyNot[0]?.message ?? '', new RegExp(`member ${ill.name} is not responding`));
   fleet.cluster.restart(ill.name);
   await fleet.until(({ hosts }) => hosts.every(({ state }) => state === 'done'));
   assert.equal(fleet.monitor.most.get('store'), 1);
@@ -531,7 +531,7 @@ test('a group gets no command as a check while one of its agents would refuse it
   Object.assign(fleet.add('web-1', { group: 'web' }), { abilities });
   await fleet.pass(5_000);
   const checks = ['command:true'];
-  await assert.rejects(fleet.group('web', { checks }), /web-1 has --no-store-commands/);
+  await assert.rejects(fleet.group('web', { checks }), /web-1 uses --no-store-commands/);
   await fleet.group('web', { checks: ['tcp:127.0.0.1:80'] });
   await fleet.group('db', { checks });
 });

@@ -9,10 +9,10 @@ const red = { isGreen: false, why: 'a database is missing' } as const;
 
 const troubles: Record<string, [RegExp, (fleet: TestFleet, other: Machine) => unknown]> = {
   'the service of a neighbour dies': [
-    /db-2 fails its checks$/,
+    /db-2 is failing its checks$/,
     (_, other) => other.turnRed('refused'),
   ],
-  'a neighbour loses power': [/db-2 has not yet run its checks/, (_, other) => other.remove()],
+  'a neighbour loses power': [/db-2 has not yet rerun its checks/, (_, other) => other.remove()],
   'a condition fails': [
     /a backup runs$/,
     (fleet) => Object.assign(fleet, { unmet: 'a backup runs' }),
@@ -21,7 +21,10 @@ const troubles: Record<string, [RegExp, (fleet: TestFleet, other: Machine) => un
     /blackout/,
     (fleet) => fleet.group('db', { blackouts: ['daily 00:00-24:00'] }),
   ],
-  'the coordinator is killed': [/no coordinator has decided/, (fleet) => fleet.killCoordinator(0)],
+  'the coordinator is killed': [
+    /no coordinator made a decision/,
+    (fleet) => fleet.killCoordinator(0),
+  ],
 };
 
 for (const [what, [reason, happen]] of Object.entries(troubles)) {
@@ -51,7 +54,7 @@ test('a host undrains and waits if its canary turns red during its drain', async
   await fleet.pass(60_000);
   assert.match(
     (await reasonsOf(fleet, 'given back')).join(),
-    /the canary early-1 fails its checks/,
+    /canary early-1 is failing its checks/,
   );
 });
 
@@ -75,7 +78,7 @@ test('a host that cannot tell its target after the drain waits while a version i
   await nearEndOfDrain(fleet, first);
   await fleet.pass(30_000);
   assert.equal(first.boots, 1);
-  assert.match((await reasonsOf(fleet, 'given back')).join(), /may be v3.*exit code 1$/);
+  assert.match((await reasonsOf(fleet, 'given back')).join(), /could be v3.*exit code 1$/);
 });
 
 test('a host keeps its slot while its shutdown is scheduled, also when it is overdue', async (t) => {
@@ -111,7 +114,7 @@ test('no host is drained while a neighbour has died unnoticed', async (t) => {
   machines[2].remove();
   await fleet.run(fleet.operator.now('db-1', 'a test'));
   await fleet.pass(5_000);
-  assert.match((await fleet.host('db-1')).whyNot?.[0]?.message ?? '', /db-3 has not yet run/);
+  assert.match((await fleet.host('db-1')).whyNot?.[0]?.message ?? '', /db-3 has not yet rerun/);
   await fleet.pass(300_000);
   assert.deepEqual(await reasonsOf(fleet, 'granted'), []);
 });
@@ -126,7 +129,7 @@ test('a check of the whole cluster lets no host go while one database is dead, e
   assert.deepEqual(await reasonsOf(fleet, 'granted'), []);
   assert.match(
     (await reasonsOf(fleet, 'stands still')).join('\n'),
-    /^db-2 and db-3 fail their checks, so db-1 waits\ndb-2 waits, because a check is red .* now db-2$/,
+    /^db-2 and db-3 are failing their checks, so db-1 is waiting\ndb-2 is waiting because a check is failing .* now db-2$/,
   );
   await fleet.run(fleet.operator.now('db-3', 'it serves nothing'));
   await fleet.inState('db-3', 'verifying');
@@ -196,7 +199,7 @@ test('a host that was removed during its reboot counts as down until it is undra
   await fleet.pass(60_000);
   second.habits.installed = 'v2';
   await fleet.pass(300_000);
-  assert.match((await reasonsOf(fleet, 'stands still')).join(), /^db-1 fails its checks, so /);
+  assert.match((await reasonsOf(fleet, 'stands still')).join(), /^db-1 is failing its checks, so /);
   first.habits.undrains = undrains;
   await fleet.inState('db-2', 'done');
   assert.equal(drained.size, 0);
@@ -235,7 +238,10 @@ test('a host whose drain may have broken a condition tries again before the othe
   for (const { habits } of machines) habits.installed = 'v2';
   await fleet.inState('db-1', 'done');
   assert.equal((await reasonsOf(fleet, 'given back')).length, 1);
-  assert.match((await reasonsOf(fleet, 'rebooting')).join(), /during its drains: .*is missing$/);
+  assert.match(
+    (await reasonsOf(fleet, 'rebooting')).join(),
+    /while the host was drained: .*is missing$/,
+  );
 });
 
 test('an order for a red host does not pass the limit after that host has recovered', async (t) => {

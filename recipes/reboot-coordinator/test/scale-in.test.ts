@@ -47,7 +47,7 @@ test('the status says when a host that has left is removed, and the report of pa
     const gone = status.hosts.find(({ id }) => id === 'gone') ?? assert.fail();
     assert.match(
       hostLines(gone, now).join('\n'),
-      /its agent has stopped; the host is removed at Mon 2026-05-04 12:20 UTC/,
+      /its agent has stopped; the host will be removed at Mon 2026-05-04 12:20 UTC/,
     );
     const { isPatched, hosts } = patchReport(status);
     assert.deepEqual([isPatched, hosts], [true, 1]);

@@ -55,8 +55,8 @@ test('a host shows whose drain it waits for, and does not begin its own in a pau
   await fleet.inState('host-0', 'draining');
   machines[1].habits.installed = 'v2';
   await fleet.pass(40_000);
-  assert.match(delayText(await fleet.host('host-1')), /^it waits for the drain of host-0$/);
-  assert.equal(machines[1].said.at(-1), 'waiting up to 10 min for the drain of host-0');
+  assert.match(delayText(await fleet.host('host-1')), /^it is waiting for host-0 to drain$/);
+  assert.equal(machines[1].said.at(-1), 'waiting up to 10 min for host-0 to drain');
   await fleet.run(fleet.operator.pause({ group: 'web' }, 'a test'));
   await fleet.pass(30_000);
   assert.equal((await fleet.host('host-1')).grant, undefined);
@@ -77,7 +77,10 @@ test('a drained host serves again at once when the last other server fails', asy
   assert.deepEqual([...backend.serving], [host]);
   await fleet.pass(900_000);
   assert.deepEqual([host.running, backend.drains], ['v1', ['host-0']]);
-  assert.match((await fleet.host('host-0')).request.gaveBack, /no other server serves in .* web;/);
+  assert.match(
+    (await fleet.host('host-0')).request.gaveBack,
+    /no other server is in rotation in .* web;/,
+  );
   backend.serving.add(other);
   await fleet.until(({ hosts }) => hosts.some(({ version }) => version === 'v2'), 3_600_000);
 });
@@ -94,7 +97,10 @@ for (const [when, drains] of [
     backend.isAway = true;
     await fleet.pass(200_000);
     assert.deepEqual([host.running, backend.drains, backend.serving.size], ['v1', drains, 2]);
-    assert.match((await fleet.host('host-0')).request.gaveBack, /cannot tell .*: the page is away/);
+    assert.match(
+      (await fleet.host('host-0')).request.gaveBack,
+      /cannot determine .*: the page is away/,
+    );
   });
 
 test('the host of the only balancer installs updates, and reboots only on an order', async (t) => {

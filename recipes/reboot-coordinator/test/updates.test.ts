@@ -51,12 +51,12 @@ test('a host waits for the canary only if it has a package that the canary has n
   await fleet.inState('web-1', 'done');
   second.offered.set('nginx', '2');
   await fleet.pass(8 * minuteMs);
-  assert.equal(await whyNot(site, 'web-2'), 'web-1 still tries an update');
+  assert.equal(await whyNot(site, 'web-2'), 'web-1 is still in its canary period');
   await fleet.inState('web-2', 'done');
   // web-2 has only just installed, but web-1 has tried nothing of this.
   first.offered.set('curl', '3');
   await fleet.pass(5 * minuteMs);
-  assert.equal(await whyNot(site, 'web-1'), 'web-2 still tries an update');
+  assert.equal(await whyNot(site, 'web-1'), 'web-2 is still in its canary period');
 });
 
 test('a stop holds back its packages in other groups, also where an installer cannot leave them out', async (t) => {
@@ -72,7 +72,7 @@ test('a stop holds back its packages in other groups, also where an installer ca
   assert.deepEqual([site.acts, first.isDrained], [['web-1 installs nginx=2'], true]);
   assert.match(
     await whyNot(site, 'db-1'),
-    /^the update to nginx=2 is stopped, since .* --os-version nginx=2$/,
+    /^the update to nginx=2 is blocked: .* --os-version nginx=2$/,
   );
   db?.offered.set('nginx', '3');
   await site.settle();
@@ -131,7 +131,7 @@ for (const flaw of kernelFlaws) {
     assert.deepEqual([site.booted.get('v2')?.length, ...states], [1, ['v1', false], ['v1', false]]);
     assert.match(
       (await site.told('version blocked')).map(historySentence).join(),
-      /^the update to v2 is stopped/,
+      /^the update to v2 is blocked/,
     );
     site.release('linux', 'v3');
     await fleet.until(({ hosts }) => hosts.every(({ version }) => version === 'v3'), 30 * minuteMs);

@@ -26,11 +26,12 @@ import { undrainWhenReady } from './undrain.ts';
 const retryMs = 2_000;
 
 /**
- * Reboots one host when needed: requests a slot, drains and reboots the host, and releases the slot when the host's
- * checks are green. The state is stored in the host's record, so a restarted agent continues where the previous one
- * stopped.
+ * Reboots one host when needed: requests a slot, drains and reboots the host, and releases the slot
+ * once the host's checks pass. Progress is stored in the host's record, so a restarted agent picks
+ * up where it left off.
  *
- * Does not prevent reboots by other programs, but detects them by the boot id and records them in the history.
+ * The agent cannot stop other programs from rebooting the host, but it detects such reboots from
+ * the boot ID and records them in the history.
  */
 export class Agent {
   readonly #client: Client;
@@ -58,9 +59,10 @@ export class Agent {
   }
 
   /**
-   * Runs until the signal aborts. Reconnects after errors. Does not reboot the host while the store is unreachable.
-   * @throws HostRefusedError when another machine uses the id, or the host is decommissioned; ClosedError when the
-   * client is closed.
+   * Runs until the signal aborts, reconnecting after errors. Never reboots the host while the store
+   * is unreachable.
+   * @throws HostRefusedError when another machine has the same ID or the host is decommissioned;
+   * ClosedError when the client is closed.
    */
   async run(signal: AbortSignal): Promise<void> {
     if (this.#isRunning) throw invalid('this agent is already running');
@@ -76,7 +78,7 @@ export class Agent {
           if (signal.aborted) break;
           if (!(error instanceof LockstepError) || isPermanent(error)) throw error;
           const { id, group } = this.#settings;
-          const role = `the role that "lockstep reboot agent-role ${id} --group ${group}" creates`;
+          const role = `the role created by "lockstep reboot agent-role ${id} --group ${group}"`;
           this.#report(`${troubleText(error, role)}; retrying`);
           await this.#outage.act(signal);
           await pause(this.#client.clock, retryMs, signal);
@@ -142,8 +144,7 @@ export class Agent {
         while (!until.aborted && !isLeaving) await this.#step(context);
       });
       signal.throwIfAborted();
-      if (identity.lost.aborted && !isLeaving)
-        this.#report('the session was lost; opening a new one');
+      if (identity.lost.aborted && !isLeaving) this.#report('session lost; opening a new one');
     } finally {
       over.abort();
       if (signal.aborted)
@@ -160,7 +161,7 @@ export class Agent {
     const { signal } = new AbortController();
     const written = await new OwnRecord(this.#store, { id, isOurs, signal }).change(stopped);
     if (isLeaving && written !== undefined)
-      this.#report('stopped: the host leaves the fleet unless it comes back');
+      this.#report('stopped; the host will be removed from the fleet unless it comes back');
   }
 
   /** @param withSlot whether to register a host that holds a slot, which may have been granted just now. */

@@ -7,7 +7,7 @@ import { isAtStepOf } from './advance.ts';
 import type { AgentContext } from './context.ts';
 import { whyNotOrdered } from './order.ts';
 
-export const notPermitted = 'the reboot was no longer permitted';
+export const notPermitted = 'the reboot was no longer allowed';
 
 /** Aborts when the agent's session ends, the slot is released, or the reboot is no longer permitted. */
 export class Cancellation {

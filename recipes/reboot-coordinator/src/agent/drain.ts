@@ -48,7 +48,7 @@ export async function begin(own: Holder, context: AgentContext): Promise<void> {
   if ('fault' in backends)
     return giveUp(own, { cause: 'fault', reason: doubtText(backends.fault) }, context);
   if ('fault' in services) {
-    const reason = `cannot tell which services run: ${services.fault}`;
+    const reason = `cannot determine which services are running: ${services.fault}`;
     return giveUp(own, { cause: 'fault', reason }, context);
   }
   settings.onEvent(`slot ${grant} granted; draining`);
@@ -87,7 +87,8 @@ export async function drain(own: Holder, context: AgentContext): Promise<void> {
   else cancellation.abort();
   if (givingUp === undefined && (await takePermission(own, context))) return;
   if (!isAtStepOf(own, await record.read(), context)) return;
-  const stopped = 'paused, stopped, order cancelled, window closed, or the decision too old';
+  const stopped =
+    'it was paused or blocked, its request was canceled, the window closed, or the approval expired';
   const reason = `after draining, ${notPermitted}: ${stopped}`;
   await giveUp(own, givingUp ?? { cause: 'objection', reason }, context);
 }
@@ -198,7 +199,7 @@ async function askForVerdict(own: Holder, context: AgentContext): Promise<Object
   await holdBackStopped(context);
   const installs = own.phase.request.packages !== undefined;
   const { packages } = installs ? await pendingUpdates(context, true) : {};
-  if (packages?.length === 0) return { whyNot: 'no updates are pending any more' };
+  if (packages?.length === 0) return { whyNot: 'there are no longer any pending updates' };
   const next = installs ? { packages } : await settings.host.nextVersion(until);
   const end = { at: store.clock.now(), isRed, ...next };
   await advance(own, context, (host) => drained(host, grant, end));
@@ -209,7 +210,7 @@ async function askForVerdict(own: Holder, context: AgentContext): Promise<Object
     if (phase.kind === 'judged') return phase.verdict;
     await record.nextChange(Math.min(settings.checkEveryMs, timeoutAt - clock.now()));
   }
-  return { whyNot: `no coordinator has decided within ${durationText(verdictMsMax)}` };
+  return { whyNot: `no coordinator made a decision within ${durationText(verdictMsMax)}` };
 }
 
 /** Returns what speaks against the reboot, as far as the agent knows it without the coordinator. */
@@ -231,5 +232,5 @@ async function becameLast(
 ): Promise<string | undefined> {
   const { settings, until } = context;
   if (phase.request.isLast === true || !(await settings.host.isLast(until))) return undefined;
-  return (await orderOf(id, context)) === undefined ? 'it must reboot last by now' : undefined;
+  return (await orderOf(id, context)) === undefined ? 'it now has to reboot last' : undefined;
 }

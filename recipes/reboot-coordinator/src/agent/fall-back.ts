@@ -35,12 +35,12 @@ export async function fallBack(
   { host, onEvent, leaveWithinMs, pollMs }: AgentSettings,
   { clock, signal, isStillWanted }: FallBackOptions,
 ): Promise<void> {
-  onEvent('rebooting into the kernel that worked');
+  onEvent('rebooting into the last working kernel');
   // A kernel without a network cannot drain, and serves nothing.
   const drained = await host.drain(facts, signal);
   if (signal.aborted) return;
-  if (!(await isStillWanted())) return onEvent('the reboot is called off');
-  if (!drained.isDone) onEvent(`draining failed: ${drained.why}; rebooting all the same`);
+  if (!(await isStillWanted())) return onEvent('the reboot was canceled');
+  if (!drained.isDone) onEvent(`draining failed: ${drained.why}; rebooting anyway`);
   const obstacle = await host.obstacle(signal);
   const result =
     obstacle?.cause === 'installing'

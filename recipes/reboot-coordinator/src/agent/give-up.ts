@@ -33,7 +33,7 @@ export async function giveUp(own: Holder, what: GivingUp, context: AgentContext)
   const grant = slot.id;
   if (slot.installed !== undefined) {
     // The new packages need their checks. The host asks for the reboot with another slot.
-    settings.onEvent(`no reboot for now: ${reason}`);
+    settings.onEvent(`reboot postponed: ${reason}`);
     const boot = await newBootOf(own, context);
     await advance(own, context, (host, at) => ({ ...verifying(host, { ...boot, at }), reason }));
     return;
@@ -53,7 +53,7 @@ export async function giveUp(own: Holder, what: GivingUp, context: AgentContext)
     );
     return;
   }
-  if (cause === 'fault') settings.onEvent(`next try in ${durationText(pauseMs)}`);
+  if (cause === 'fault') settings.onEvent(`retrying in ${durationText(pauseMs)}`);
   // An order that seemed newer would start the next attempt at once.
   const at = Math.max(store.clock.now(), (order?.at ?? 0) + 1);
   const back = { grant, at, reason, notBefore: at + pauseMs, isAsking: true, suspects };

@@ -14,7 +14,7 @@ const gapMsMax = 5 * 60_000;
 /** The checks may pass on a host that gets no work. */
 const stillDrained: Red = {
   cause: 'check',
-  why: 'the host is still drained, because its undrain fails',
+  why: 'the host is still drained because undraining keeps failing',
 };
 
 /**
@@ -58,8 +58,9 @@ export class HealthMonitor {
       if (health.kind === 'red')
         return isDecisive || isNews(found, health) ? write(found, context) : steadyMs;
       if (this.#red < redMin) return checkEveryMs;
-      const what = found.cause === 'check' ? 'a check is red' : 'it is not known to get requests';
-      onEvent(`${what}, so the host uses up a slot: ${found.why}`);
+      const what =
+        found.cause === 'check' ? 'a check is failing' : 'load balancer traffic is not confirmed';
+      onEvent(`${what}, so the host counts as down: ${found.why}`);
       return write(found, context);
     }
     if ('session' in health && health.session === session) {
@@ -72,8 +73,8 @@ export class HealthMonitor {
     const hasChecks = context.abilities.hasChecks || checks.length > 0;
     onEvent(
       hasChecks
-        ? 'the checks are green, so the host is up'
-        : 'the host has no checks, so it counts as up while its agent runs; add one with --check',
+        ? 'checks are passing; the host is up'
+        : 'the host has no checks, so it counts as up whenever its agent is running; add one with --check',
     );
     return write(undefined, context, (this.#greenSince ?? now) <= this.#provenAt + gapMsMax);
   }

@@ -1,9 +1,12 @@
 import { type AliveRecord, givenReason, type ObstacleCause } from '../policy/records/records.ts';
 import { HostRefusedError } from '../store/errors.ts';
 
-/** Whether a host needs a reboot. `unknown` never causes a reboot. */
+/** Whether a host needs a reboot. `unknown` never triggers one. */
 export type Need =
-  /** `outdated` says why the host is not patched all the same, for example because it was set to boot an older kernel. */
+  /**
+   * `outdated` explains why the host is unpatched anyway, for example because it is set to boot an
+   * older kernel.
+   */
   | { readonly needed: 'no'; readonly outdated?: string | undefined }
   | { readonly needed: 'unknown'; readonly why: string }
   | ({ readonly needed: 'yes'; readonly reason: string } & NextVersion);
@@ -11,32 +14,37 @@ export type Need =
 /** What a host knows about the version that it would run after a reboot. */
 export interface NextVersion {
   readonly target?: string | undefined;
-  /** Why the host cannot tell its target now. It then waits while any version is paused or blocked. */
+  /**
+   * Why the host cannot determine its target version. It then waits as long as any version is
+   * paused or blocked.
+   */
   readonly targetFault?: string | undefined;
 }
 
-/** What a reboot would interrupt or make worse. The host gets no slot meanwhile. */
+/** Something that a reboot would interrupt or make worse. The host gets no slot until it clears. */
 export interface Obstacle {
   readonly cause: ObstacleCause;
   readonly why: string;
 }
 
-/** What the agent can tell about its host. `status` and `pause` warn of what is missing. */
+/** What the agent can detect about its host. `status` and `pause` warn about missing abilities. */
 export interface Abilities {
-  /** Whether the host can tell the version that it would run after a reboot. */
+  /** Whether the host can determine which version it would run after a reboot. */
   readonly knowsTarget: boolean;
-  /** Whether anything is checked if the group has no checks. */
+  /** Whether the host has checks of its own, apart from the group's. */
   readonly hasChecks: boolean;
-  /** Set if a `command:` check of the group would be red, because the host does not run it. */
+  /** Set if the host does not run its group's `command:` checks, which would therefore fail. */
   readonly refusesCommands?: boolean | undefined;
-  /** How balancers ask the host. Set only by a host that has `setBalancers`. */
+  /** How load balancers probe the host. Set only by hosts that implement `setBalancers`. */
   readonly askedBy?: AliveRecord['askedBy'];
 }
 
-/** The services that must run again after a reboot, or why the host cannot tell them. */
+/** The services that must be running again after a reboot, or why the host cannot list them. */
 export type Services = { readonly names: readonly string[] } | { readonly fault: string };
 
-/** Shows operators for what a drain waits, and at most how long. Undefined ends the wait. */
+/**
+ * Reports what a drain is waiting for and the maximum wait. Pass undefined when the wait is over.
+ */
 export type OnWait = (
   wait: { readonly what: string; readonly ms: number } | undefined,
 ) => Promise<void>;
@@ -45,27 +53,33 @@ export type CheckResult =
   | { readonly isGreen: true }
   | { readonly isGreen: false; readonly why: string };
 
-/** `isReturning`: the balancers are expected to send requests soon. */
+/** `isReturning` means that the load balancers are expected to send traffic soon. */
 export type Rotation = CheckResult & { readonly isReturning?: boolean | undefined };
 
 export type HookResult =
   | { readonly isDone: true }
   | { readonly isDone: false; readonly why: string };
 
-/** Facts that are not copied with the disk of a machine. They show whether a host is the one that rebooted. */
+/**
+ * Details that are not copied when a machine's disk is cloned. They show whether this is the
+ * machine that rebooted.
+ */
 export interface MachineFacts {
-  /** An id of the hardware. */
+  /** A hardware ID. */
   readonly hardware?: string | undefined;
-  /** Other forms of the same id, which an earlier agent may have registered. */
+  /** Other forms of the same ID, which an older agent may have registered. */
   readonly hardwareAliases?: readonly string[] | undefined;
   /**
-   * The slot with which the host last went down, and the boot that ended, as its disk has them. An earlier copy of the
-   * disk does not.
+   * The slot and boot ID of the last reboot, as recorded on disk. An earlier copy of the disk lacks
+   * them.
    */
   readonly lastReboot?: { readonly grant: string; readonly bootId: string } | undefined;
-  /** Whether the host has begun a drain and not finished an undrain, as its disk has it. The store may have forgotten. */
+  /**
+   * Whether the disk records a drain with no completed undrain. The store may no longer have this
+   * information.
+   */
   readonly isDrained?: boolean | undefined;
-  /** The time since the boot. */
+  /** The time since boot. */
   readonly uptimeMs?: number | undefined;
 }
 
@@ -75,61 +89,71 @@ export interface HookFacts {
   readonly group: string;
   readonly grant: string;
   readonly reason: string;
-  /** Set for the drain before an installation. If a reboot follows, it gets a drain of its own. */
+  /** Set when draining for an installation. If a reboot follows, the host is drained again. */
   readonly packages?: readonly string[] | undefined;
 }
 
 export interface PendingUpdates {
-  /** What an installation would bring, each as `name=version`. The packages are downloaded. */
+  /** The packages that would be installed, as `name=version`. They have already been downloaded. */
   readonly packages: readonly string[];
-  /** Why the list may lack updates. */
+  /** Why the list may be incomplete. */
   readonly fault?: string | undefined;
-  /** Says which updates need a person. */
+  /** Describes the updates that need manual attention. */
   readonly heldBack?: string | undefined;
 }
 
-/** `hasBegun`: whether the failed installation may have changed the host. */
+/** `hasBegun` is true if the failed installation may have changed the host. */
 export type InstallResult =
   | { readonly isDone: true }
   | { readonly isDone: false; readonly why: string; readonly hasBegun: boolean };
 
-/** What failures have stopped, or an operator has paused, in the whole fleet. */
+/**
+ * The versions and packages that are blocked by failures or paused by an operator across the fleet.
+ */
 export interface Stopped {
   readonly versions: readonly string[];
   /** Each as `name=version`. */
   readonly packages: readonly string[];
 }
 
-/** A backend of a balancer that the host shares with other hosts. */
+/** A load balancer backend that the host shares with other hosts. */
 export interface Backend {
-  /** Includes the address of the balancer, because two balancers may use one name. */
+  /**
+   * Includes the load balancer's address, because two load balancers may use the same backend name.
+   */
   readonly name: string;
-  /** How many other hosts serve in it. */
+  /** How many other hosts are in rotation in this backend. */
   readonly spares: number;
-  /** Whether the host itself serves in it. */
+  /** Whether this host is in rotation in this backend. */
   readonly isUsed: boolean;
 }
 
-/** `fault` says why a balancer that uses the host does not show its backends. */
+/** `fault` explains why the backends could not be read from a load balancer that uses this host. */
 export type Backends = readonly Backend[] | { readonly fault: string };
 
 /** Packages as `name=version`. */
 export interface Rollbacks {
   readonly downgraded: readonly string[];
-  /** Also those that a newer version has replaced. */
+  /** Includes packages that were replaced by a newer version. */
   readonly removed: readonly string[];
 }
 
-/** Installs the updates of a host inside its slot. */
+/** Installs a host's updates while it holds a slot. */
 export interface Installer {
-  /** @param isDecisive whether the installation follows, so that the list must not be out of date. */
+  /**
+   * @param isDecisive true if an installation is about to follow, so the list must be up to date.
+   */
   pending(signal: AbortSignal, isDecisive?: boolean): Promise<PendingUpdates>;
-  /** Installs `facts.packages`, once for each slot. The signal ends only the wait, and a later call waits on. */
+  /**
+   * Installs `facts.packages`, once per slot. Aborting the signal only stops waiting; a later call
+   * resumes the wait.
+   */
   install(facts: HookFacts, signal: AbortSignal): Promise<InstallResult>;
   isRunning(): Promise<boolean>;
   /**
-   * Calls `report` if a person has taken back packages of the last week's installations. Once it has
-   * returned true, these are not reported again. Without this method, only a package that is pending again counts.
+   * Calls `report` if someone has rolled back packages installed in the past week. Once `report`
+   * returns true, they are not reported again. Without this method, a rollback is only detected
+   * when the package is pending again.
    */
   reportRollbacks?(
     report: (found: Rollbacks) => Promise<boolean>,
@@ -137,63 +161,84 @@ export interface Installer {
   ): Promise<void>;
 }
 
-/** Of a host whose `reboot` starts a new kernel only once. Any further boot returns to the kernel that was kept. */
+/**
+ * For hosts whose `reboot` boots a new kernel only once. Any later boot returns to the last kernel
+ * that was kept.
+ */
 export interface TrialBoot {
-  /** Returns whether the running kernel was started on trial, and is not kept yet. */
+  /** Returns whether the running kernel is on a trial boot and has not been kept yet. */
   isOnTrial(): Promise<boolean>;
-  /** Returns the kernel whose trial has ended in this boot of another one. */
+  /** Returns the kernel whose trial boot failed, if the host has just fallen back from one. */
   failedKernel(): Promise<string | undefined>;
-  /** Returns why the host could not come back from a failed trial. */
+  /** Returns the reason the host could not recover from a failed trial boot, if any. */
   obstacle(): Promise<Obstacle | undefined>;
   /** Makes the running kernel the default, if it is new. */
   keep(): Promise<HookResult>;
 }
 
 /**
- * The interface between an agent and its host. Methods report failures in their result instead of rejecting, and stop
- * when the signal aborts.
+ * The interface between an agent and its host. Methods report failures in their return value rather
+ * than rejecting, and stop when the signal aborts.
  */
 export interface Host {
   readonly installer?: Installer | undefined;
   readonly trialBoot?: TrialBoot | undefined;
-  /** Returns an id that changes with each boot. */
+  /** Returns an ID that changes on every boot. */
   bootId(): Promise<string>;
-  /** Without this method, each new boot id proves that the host has rebooted. */
+  /** Without this method, any new boot ID is taken as proof that the host has rebooted. */
   machine?(): Promise<MachineFacts>;
   /** Returns the running version of the kernel or OS image. */
   version(): Promise<string>;
   /**
-   * Called before the host is asked for its need, its updates or its next version, and before it
-   * installs or reboots. A host that can do so leaves these updates out. Any other host waits.
+   * Called before the agent checks for a pending reboot, updates or the next version, and before it
+   * installs or reboots. The host should skip these updates if it can; otherwise it has to wait.
    */
   holdBack?(stopped: Stopped): void;
   needsReboot(signal: AbortSignal): Promise<Need>;
-  /** Calls `onChange` when `needsReboot` may have another answer, until the signal aborts. Otherwise the agent only polls. */
+  /**
+   * Calls `onChange` whenever the result of `needsReboot` may have changed, until the signal
+   * aborts. Without this method, the agent relies on polling.
+   */
   watchNeed?(onChange: () => void, signal: AbortSignal): Promise<void>;
-  /** Returns the version that the host would run after a reboot; undefined if it is not known. */
+  /** Returns the version that the host would run after a reboot, or undefined if unknown. */
   target?(signal: AbortSignal): Promise<string | undefined>;
-  /** Like `target`, which it replaces, but also tells why the version is not known. */
+  /** Supersedes `target`, and also reports why the version is unknown. */
   nextVersion?(signal: AbortSignal): Promise<NextVersion>;
-  /** Returns what speaks against a reboot now. Asked with the need, before and after the drain, and before the reboot. */
+  /**
+   * Returns the reason this host cannot reboot yet, if any. Called along with `needsReboot`, before
+   * and after the drain, and just before the reboot.
+   */
   obstacle?(signal: AbortSignal): Promise<Obstacle | undefined>;
-  /** Without this method, the host has checks, and knows its target if it has a method for that. */
+  /**
+   * Without this method, the host is assumed to have checks, and to know its target version if it
+   * implements a method for it.
+   */
   abilities?(): Promise<Abilities>;
-  /** Asked before the drain. After the reboot, `checkServices` gets the names. */
+  /** Called before the drain. The names are passed to `checkServices` after the reboot. */
   services?(signal: AbortSignal): Promise<Services>;
   checkServices?(names: readonly string[], signal: AbortSignal): Promise<CheckResult>;
-  /** Returns whether the other hosts of the group must reboot first. Without this method, the order does not matter. */
+  /**
+   * Returns whether the other hosts in the group must reboot first. Without this method, any order
+   * is allowed.
+   */
   isLast?(signal: AbortSignal): Promise<boolean>;
-  /** Returns why the host must reboot only on an order. `groups` has the statistics pages of each group. */
+  /**
+   * Returns the reason this host may only reboot at an operator's request, if any. `groups` lists
+   * each group's stats pages.
+   */
   whyOnlyBalancer?(
     groups: readonly (readonly string[])[],
     signal: AbortSignal,
   ): Promise<string | undefined>;
-  /** Returns its backends on any of these pages, also while it is drained. Without this method, the limits alone decide. */
+  /**
+   * Returns the host's backends on these stats pages, even while it is drained. Without this
+   * method, only the limits apply.
+   */
   backends?(pages: readonly string[], signal: AbortSignal): Promise<Backends>;
   /**
    * Moves work off the host before a reboot.
-   * @param calledOff aborts when the reboot will not follow, also after the drain has resolved. A
-   * wait should end then. A command should not be interrupted.
+   * @param calledOff aborts if the reboot is canceled, even after the drain has resolved. Stop
+   * waiting when it does, but let a running command finish.
    */
   drain(
     facts: HookFacts,
@@ -201,26 +246,32 @@ export interface Host {
     onWait?: OnWait,
     calledOff?: AbortSignal,
   ): Promise<HookResult>;
-  /** Returns whether the host can take work. The undrain waits for it. Without this method, it does not wait. */
+  /**
+   * Returns whether the host is ready for work. If implemented, the agent waits for this before
+   * undraining.
+   */
   isReady?(signal: AbortSignal): Promise<CheckResult>;
-  /** Lets the host accept work again, after a reboot or when the reboot is cancelled. */
+  /** Lets the host accept work again after a reboot, or when the reboot is canceled. */
   undrain(facts: HookFacts, signal: AbortSignal): Promise<HookResult>;
-  /** Runs the checks of the host and the given checks of its group. Green if all of them pass. */
+  /** Runs the host's own checks and the given group checks. Succeeds if all of them pass. */
   check(extra: readonly string[], signal: AbortSignal): Promise<CheckResult>;
-  /** Called with the statistics pages of the host's group before each step, and with the name of the host. */
+  /** Called before each step with the group's stats pages and the host's name. */
   setBalancers?(pages: readonly string[], name: string): void;
   /**
-   * Fails while balancers are not known to use the host. That blames no update.
-   * @param isDecisive whether a decision waits for the answer, which must then be fresh.
+   * Fails unless the host is known to be in rotation. Such a failure is not blamed on an update.
+   * @param isDecisive true if a decision depends on the result, which must then be fresh.
    */
   inRotation?(signal?: AbortSignal, isDecisive?: boolean): Promise<Rotation>;
   /** Starts the reboot. `isDone` means that the command was accepted; the host may take a while to go down. */
   reboot(facts: HookFacts, signal: AbortSignal): Promise<HookResult>;
-  /** Returns whether a shutdown is scheduled. The host then keeps its slot beyond `leaveWithinMs`. */
+  /**
+   * Returns whether a shutdown is scheduled, in which case the host keeps its slot beyond
+   * `leaveWithinMs`.
+   */
   isGoingDown?(): Promise<boolean>;
 }
 
-/** The version that is recorded if the host cannot tell its version. Never equal to a target version. */
+/** The version recorded when the host cannot determine its own. Never matches a target version. */
 export const unknownVersion = 'unknown';
 
 /** Adds what a host of a program's own leaves out: optional methods, and reasons, which records need. */
@@ -242,7 +293,7 @@ export class CompleteHost implements Host {
   async bootId(): Promise<string> {
     const id = await this.#host.bootId();
     if (typeof id === 'string' && id !== '') return id;
-    throw new HostRefusedError('the host has no boot id, so a reboot could not be recognised');
+    throw new HostRefusedError('the host has no boot ID, so reboots cannot be detected');
   }
 
   async machine(): Promise<MachineFacts> {

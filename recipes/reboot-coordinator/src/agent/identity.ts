@@ -102,14 +102,14 @@ async function claimed(
       continue;
     }
     if (client.clock.now() > timeoutAt) {
-      const reason = `boots ${readAlive(existing.value).bootId} and ${bootId} are both alive`;
+      const reason = `boot IDs ${readAlive(existing.value).bootId} and ${bootId} are both active`;
       const machine = { ...claim.machine, bootId };
       await store.change(claim.id, ({ host }) => host && cloned(host, machine, clock.now()), {
         by: 'agent',
         signal,
       });
       throw new HostRefusedError(
-        `another live machine uses the id ${claim.id} (${reason}); on this machine, ${cloneAdvice}`,
+        `another running machine has ID ${claim.id} (${reason}); on this machine, ${cloneAdvice}`,
       );
     }
     await pause(client.clock, pollMs, signal);

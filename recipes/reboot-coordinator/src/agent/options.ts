@@ -6,41 +6,47 @@ import { CompleteHost, type Host } from './host.ts';
 export interface AgentOptions {
   /** The interface to the host that this agent reboots. */
   readonly host: Host;
-  /** The id of the host: unique in the fleet and stable across reboots. */
+  /** The host's ID, which must be unique in the fleet and stable across reboots. */
   readonly id: string;
   readonly group: string;
   readonly zone?: string | undefined;
-  /** The display name. Default: the id. */
+  /** The display name. Defaults to the ID. */
   readonly name?: string | undefined;
   readonly labels?: Labels | undefined;
   /** The name of the store member that runs on this host, if any. */
   readonly member?: string | undefined;
-  /** Without `member`, returns that name when the agent connects, and while the host needs a reboot. */
+  /**
+   * Looks up the member name if `member` is unset. Called when the agent connects and while the
+   * host needs a reboot.
+   */
   readonly findMember?: ((signal: AbortSignal) => Promise<string | undefined>) | undefined;
-  /** A hash of a secret that only this machine has, to detect a cloned machine with the same id. */
+  /** A hash of a secret unique to this machine, used to detect clones with the same ID. */
   readonly credential?: string | undefined;
   /** The fleet's name in the store. Default `reboot`. */
   readonly fleet?: string | undefined;
   /**
-   * Whether the host leaves the fleet when the agent is stopped without a slot, and is not back
-   * within the group's `overdueAfterMs`. Until then it counts as down. For machines that are
-   * deleted, as in an autoscaled group. Default false.
+   * Whether to remove the host from the fleet if its agent stops without a slot and does not return
+   * within the group's `overdueAfterMs`. Until then, the host counts as down. Intended for
+   * disposable machines, such as those in an autoscaling group. Default false.
    */
   readonly decommissionOnStop?: boolean | undefined;
-  /** The interval of checks whether a reboot is needed. Default 1 min. Health checks run at least every 10 s. */
+  /**
+   * How often to check whether a reboot is needed. Default 1 min. Health checks run at least every
+   * 10 s.
+   */
   readonly pollMs?: number | undefined;
-  /** The interval of the health checks after a reboot. Default 2 s. */
+  /** How often to run the health checks after a reboot. Default 2 s. */
   readonly checkEveryMs?: number | undefined;
   /**
-   * The time after a reboot within which the health checks must pass. Later, the reboot is recorded as failed. Default
+   * How long the health checks have to pass after a reboot before it is recorded as failed. Default
    * 10 min.
    */
   readonly verifyWithinMs?: number | undefined;
-  /** The time after the reboot command within which the host must go down. Default 5 min. */
+  /** How long the host has to go down after the reboot command. Default 5 min. */
   readonly leaveWithinMs?: number | undefined;
   /** The TTL of the agent's session, in seconds. When the session expires, the host is treated as down. Default 60. */
   readonly ttl?: number | undefined;
-  /** Called with a log message for each step of the agent. */
+  /** Called with a log message for each step the agent takes. */
   readonly onEvent?: ((sentence: string) => void) | undefined;
 }
 

@@ -28,7 +28,7 @@ export async function whyNotOrdered(
 ): Promise<string | undefined> {
   if (phase.request.origin !== 'order') return undefined;
   const order = await store.client.get(store.keys.now(id), { signal: until });
-  return order === undefined ? 'the order to reboot was cancelled' : undefined;
+  return order === undefined ? 'the reboot request was canceled' : undefined;
 }
 
 /**

@@ -33,7 +33,11 @@ export class Outage {
       });
     if (!(await this.#mayUndrain(this.#since, signal))) return;
     const result = await host.undrain(facts, signal);
-    onEvent(result.isDone ? 'undrained without the store' : `undraining failed: ${result.why}`);
+    onEvent(
+      result.isDone
+        ? 'undrained while the store is unreachable'
+        : `undraining failed: ${result.why}`,
+    );
   }
 
   async #mayUndrain(since: number, signal: AbortSignal): Promise<boolean> {

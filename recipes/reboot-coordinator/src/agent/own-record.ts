@@ -49,10 +49,10 @@ export class OwnRecord {
     );
     this.#seenRevision = Math.max(this.#seenRevision, reply.header.revision);
     const [{ kv }] = reply.results;
-    if (kv === undefined) throw new HostRefusedError(`the host ${id} was decommissioned`);
+    if (kv === undefined) throw new HostRefusedError(`host ${id} was decommissioned`);
     if (!reply.succeeded) {
       signal.throwIfAborted();
-      throw new HostRefusedError(`another agent runs for the host ${id} now`);
+      throw new HostRefusedError(`another agent has taken over host ${id}`);
     }
     const host = hostIn(kv, id);
     this.#latest = { host, revision: kv.modRevision };

@@ -22,11 +22,11 @@ export async function reboot(own: Holder, context: AgentContext): Promise<void> 
   const leftMs = since + leaveWithinMs - store.clock.now();
   if (leftMs <= 0) {
     if (await awaitsShutdown(context)) return;
-    const reason = `the host has not gone down within ${durationText(leaveWithinMs)} after the reboot command`;
+    const reason = `the host did not go down within ${durationText(leaveWithinMs)} of the reboot command`;
     return giveUp(own, { cause: 'fault', reason }, context);
   }
   if (store.clock.now() > since + policyDefaults.decisionAgeMs) {
-    onEvent('the permission to reboot is too old; waiting whether the command has already run');
+    onEvent('the reboot approval has expired; waiting in case the reboot command already ran');
     return pause(clock, leftMs, until);
   }
   // The drain has just looked at the balancers, and a slow look would let the permission grow old.
@@ -40,7 +40,7 @@ export async function reboot(own: Holder, context: AgentContext): Promise<void> 
   if (until.aborted) return;
   if (!ordered.isDone) {
     const reason = `the reboot command failed: ${ordered.why}`;
-    onEvent(`${reason}; waiting whether the host goes down all the same`);
+    onEvent(`${reason}; waiting in case the host goes down anyway`);
     await pause(clock, Math.min(leftMs, failedCommandMs), until);
     if (until.aborted) return;
     if (!(await host.isGoingDown())) return giveUp(own, { cause: 'fault', reason }, context);

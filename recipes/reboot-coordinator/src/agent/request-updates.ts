@@ -51,7 +51,7 @@ export class RequestUpdates {
           waitsByOrder(now) ? withdrawn(now, store.clock.now()) : undefined,
         );
       }
-      const what = isObstacle ? 'no reboot for now' : 'cannot determine whether a reboot is needed';
+      const what = isObstacle ? 'reboot postponed' : 'cannot determine whether a reboot is needed';
       return hooks.report(`${what}: ${found.why}`);
     }
     await notePendingAgain(found.packages ?? [], context);

@@ -20,7 +20,7 @@ export async function backendsOf(context: AgentContext, signal: AbortSignal): Pr
 }
 
 export function doubtText(fault: string): string {
-  return `cannot tell whether other servers stand in for this host: ${fault}`;
+  return `cannot determine whether other servers can take over for this host: ${fault}`;
 }
 
 /** Looks at the backends that the host has named in its slot. */
@@ -35,8 +35,12 @@ export async function findSpares(
   const shown = backends.filter(({ name }) => left.includes(name));
   const empty = shown.find(({ spares }) => spares === 0);
   if (empty !== undefined) {
-    const advice = 'if it never has another, add one, or leave it out with "stats scope"';
-    return { kind: 'empty', why: `no other server serves in the backend ${empty.name}; ${advice}` };
+    const advice =
+      'if this is its only server, add another or exclude the backend with "stats scope"';
+    return {
+      kind: 'empty',
+      why: `no other server is in rotation in backend ${empty.name}; ${advice}`,
+    };
   }
   return { kind: 'spared', backends: shown };
 }
@@ -64,10 +68,10 @@ export async function awaitSpares(
       const leaving = earlier.filter((other) => mayLeave(other, name, own));
       return spares <= leaving.length ? leaving.map((host) => host.name ?? host.id) : [];
     });
-    const what =
-      awaited.length === 0 ? undefined : `the drain of ${[...new Set(awaited)].join(', ')}`;
+    const what = awaited.length === 0 ? undefined : `${[...new Set(awaited)].join(', ')} to drain`;
     const ms = Math.ceil((giveUpAt - clock.now()) / minuteMs) * minuteMs;
-    if (what !== undefined && ms <= 0) return `${what} may leave no other server in a backend`;
+    if (what !== undefined && ms <= 0)
+      return `waited too long for ${what}, which could leave a backend with no other server`;
     if (what !== shown) await onWait(what === undefined ? undefined : { what, ms });
     if (what === undefined) return undefined;
     shown = what;

@@ -31,7 +31,7 @@ export async function undrainWhenReady(
     const why = `not ready: ${found.why}`;
     if (clock.now() >= timeoutAt) return { isDone: false, cause: 'notReady', why };
     if (shown.changeTo({ cause: 'check', why })) {
-      onEvent(`the undrain waits, because the host is ${why}`);
+      onEvent(`waiting to undrain because the host is ${why}`);
       await show({ cause: 'check', why });
     }
     await pause(clock, checkEveryMs, until);

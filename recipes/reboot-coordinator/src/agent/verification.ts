@@ -78,7 +78,7 @@ export class Verification {
     const isNewest = isOther && (await this.#wasInstalledLate(runs));
     if (until.aborted) return;
     if (isOther && !isNewest) {
-      const reason = `it serves again, but runs ${runs} instead of ${target}`;
+      const reason = `it is back in service, but running ${runs} instead of ${target}`;
       settings.onEvent(reason);
       const hasFallenBack = settings.host.trialBoot !== undefined && runs === slot.version;
       await this.#fail({ reason, isInService: true, blames: hasFallenBack ? 'kernel' : 'update' });
@@ -203,7 +203,7 @@ export class Verification {
   async #fallsBack(why: string): Promise<boolean> {
     const { settings } = this.#context;
     if (!(await mayFallBack(this.#context))) return false;
-    const reason = `${why}; it falls back to ${this.#own.phase.slot.version}`;
+    const reason = `${why}; falling back to ${this.#own.phase.slot.version}`;
     settings.onEvent(`failed: ${reason}`);
     await this.#change((now, at) =>
       fallingBack(now, { grant: this.#grant, at, reason, blames: 'kernel' }),
@@ -238,7 +238,7 @@ export class Verification {
 }
 
 function findingText(found: Red | undefined): string {
-  if (found === undefined) return 'no check is red any more';
-  const what = found.cause === 'check' ? 'a check is red after the reboot' : 'keeping the slot';
+  if (found === undefined) return 'all checks are passing again';
+  const what = found.cause === 'check' ? 'a check is failing after the reboot' : 'keeping the slot';
   return `${what}: ${found.why}`;
 }

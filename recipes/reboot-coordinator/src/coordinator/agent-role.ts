@@ -47,7 +47,7 @@ export async function setAgentRole(
   const isRegistered = hosts.some(({ id, name }) => id === given || name === given);
   if (!isRegistered && newGroup === undefined) {
     throw invalid(
-      `unknown host ${JSON.stringify(given)}; for a host that has not registered yet, add its --group`,
+      `unknown host ${JSON.stringify(given)}; if it has not registered yet, specify its group with --group`,
     );
   }
   const host = isRegistered ? await operator.idOf(given, call) : checkedId(given);

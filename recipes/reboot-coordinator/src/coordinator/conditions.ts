@@ -4,7 +4,7 @@ import type { UnmetCondition } from '../policy/records/records.ts';
 import { givenReason } from '../policy/records/records.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 
-/** Returns why one of the conditions is not met; undefined if all are. */
+/** Returns the reason a condition is not met, or undefined if all are met. */
 export type ConditionCheck = (
   conditions: readonly string[],
   signal: AbortSignal,

@@ -9,7 +9,10 @@ import { Coordinator, type CoordinatorOptions } from './coordinator.ts';
 import { type ElectedOptions, whileElected } from './elected.ts';
 
 export interface CoordinateOptions extends CoordinatorOptions, Omit<ElectedOptions, 'metadata'> {
-  /** Sends the messages of the fleet while this process is a candidate: a `Messenger` of the entry `node`. */
+  /**
+   * Sends the fleet's notifications while this process is a candidate. Pass a `Messenger` from the
+   * `node` entry point.
+   */
   readonly messenger?: { run(signal: AbortSignal): Promise<void> } | undefined;
 }
 
@@ -17,12 +20,13 @@ export interface CoordinateOptions extends CoordinatorOptions, Omit<ElectedOptio
 const wrongClockPriority = -1_000_000_000;
 
 /**
- * Runs a coordinator while this process is elected. Each host of a fleet can call it: a few of them stand, and only one
- * process follows all records. The election only reduces the load: several coordinators are safe, too.
+ * Runs a coordinator whenever this process is the elected leader. Every host in a fleet can call
+ * this: only a few become candidates, and only the leader watches all records. The election merely
+ * reduces load, as running several coordinators is also safe.
  *
- * The coordinator resigns in favour of a candidate with a higher priority. One with a wrong clock cannot tell whether
- * windows are open, so it has the lowest priority.
- * @throws ClosedError when the client is closed; never the signal's reason.
+ * The leader resigns in favor of a higher-priority candidate. A candidate with a skewed clock
+ * cannot tell whether windows are open, so it gets the lowest priority.
+ * @throws ClosedError when the client is closed. Never throws the signal's abort reason.
  */
 export async function coordinate(client: Client, options: CoordinateOptions): Promise<void> {
   const { signal, priority = 0, onTrouble, messenger } = options;
@@ -31,7 +35,7 @@ export async function coordinate(client: Client, options: CoordinateOptions): Pr
   while (!signal.aborted) {
     await clock.sync({ signal }).catch(() => {});
     const { error } = clock;
-    if (error !== undefined) onTrouble?.(`the clock of this machine is ${error}: synchronize it`);
+    if (error !== undefined) onTrouble?.(`this machine's clock is ${error}; synchronize it`);
     const over = new LinkedController(signal);
     const until = over.signal;
     const rank = error === undefined ? priority + versionPriority : wrongClockPriority;
@@ -104,14 +108,15 @@ export async function readCoordination(
     const candidates = await new Election(client, keys.coordinator).candidates(call);
     const errorOf = ({ identity, metadata }: ElectionCandidate): string | undefined => {
       const { [clockErrorKey]: error } = metadata;
-      return error && `the clock of ${identity === '' ? 'a coordinator' : identity} is ${error}`;
+      return error && `the clock on ${identity === '' ? 'a coordinator' : identity} is ${error}`;
     };
     const leader = candidates.find(({ inOffice }) => inOffice);
     const error = leader && errorOf(leader);
     const isOld = leader !== undefined && isEarlier(leader);
-    const old = `${leader?.identity} runs an earlier version and coordinates: newer settings, orders and rules have no effect until its lockstep-reboot-agent or "lockstep reboot serve" is restarted`;
+    const old = `the coordinator on ${leader?.identity} is running an older version, so newer settings, requests and rules have no effect until you restart its lockstep-reboot-agent or "lockstep reboot serve"`;
     // A program may run a Coordinator without an election, probably with the same clock as this process.
-    const fault = leader === undefined ? clock.fault : error && `${error}, and it coordinates`;
+    const fault =
+      leader === undefined ? clock.fault : error && `${error}, and that host is the coordinator`;
     return {
       isRunning: leader !== undefined,
       clockFault: fault,
@@ -131,5 +136,5 @@ export async function fullStore(client: Client, call: CallOptions): Promise<stri
   // Only a hint, which some users have no right to.
   const { alarms = [] } = await new Maintenance(client).alarms(call).catch(() => ({ alarms: [] }));
   if (!alarms.some(({ alarm }) => alarm === 'nospace')) return undefined;
-  return 'the store is full, so no agent can connect or report, and the states shown are old: see "lockstep alarm list"';
+  return 'the store is full, so agents cannot connect or report and this status is out of date; see "lockstep alarm list"';
 }

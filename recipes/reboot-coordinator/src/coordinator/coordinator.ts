@@ -33,14 +33,15 @@ import { writeStop } from './write-stops.ts';
 export interface CoordinatorOptions {
   /** The fleet's name in the store. Default `reboot`. */
   readonly fleet?: string | undefined;
-  /** The maximum number of history rows. Older rows are deleted. Default 10,000. */
+  /** The maximum number of history entries. Older ones are deleted. Default 10,000. */
   readonly historyMax?: number | undefined;
   /**
-   * Checks the conditions of groups and the fleet before a grant and after a drain; `conditionCheck` of the entry `node` makes it. Without
-   * it, groups with conditions get no slots.
+   * Evaluates group and fleet conditions before each grant and after each drain. Create it with
+   * `conditionCheck` from the `node` entry point. Without it, groups with conditions never get a
+   * slot.
    */
   readonly checkConditions?: ConditionCheck | undefined;
-  /** Called with the message of each error before a retry. */
+  /** Called with the error message before each retry. */
   readonly onTrouble?: ((message: string, error?: unknown) => void) | undefined;
 }
 
@@ -245,7 +246,7 @@ async function removeDepartedHosts(
   };
   for (const host of fleet.left.values()) {
     const at = removalTimeOf(host, fleet.groups.get(host.record.group)?.policy);
-    if (at !== undefined) departAt(at, host, 'its agent was stopped for good');
+    if (at !== undefined) departAt(at, host, 'its agent was stopped permanently');
   }
   for (const host of fleet.absent.values()) {
     const afterMs = fleet.groups.get(host.record.group)?.policy?.decommissionAfterMs;
@@ -297,7 +298,7 @@ async function endOrders(
       kind: 'resumed',
       at: now,
       by: 'coordinator',
-      reason: kind === 'now' ? 'the order to reboot now is over' : 'the pause is over',
+      reason: kind === 'now' ? 'the reboot request expired' : 'the pause expired',
     } as const;
     await store.client.txn(
       {

@@ -5,12 +5,15 @@ import { troubleText } from '../store/errors.ts';
 
 export interface ElectedOptions {
   readonly signal: AbortSignal;
-  /** The name of this candidate in `lockstep inspect election`. */
+  /** This candidate's name, as shown by `lockstep inspect election`. */
   readonly identity?: string | undefined;
   /** The candidate with the highest priority becomes leader. Default 0. */
   readonly priority?: number | undefined;
   readonly metadata?: Readonly<Record<string, string>> | undefined;
-  /** Called with the message of an error before a retry. Default: errors are emitted as process warnings. */
+  /**
+   * Called with the error message before each retry. By default, errors are emitted as process
+   * warnings.
+   */
   readonly onTrouble?: ((message: string, error?: unknown) => void) | undefined;
 }
 

@@ -4,13 +4,13 @@ import type { HostRecord } from '../policy/records/records.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 import { checkedGroup, checkedId } from '../store/names.ts';
 
-/** A group of another reboot coordinator, such as locksmith or airlock. */
+/** A group from another reboot coordinator, such as locksmith or airlock. */
 export interface HoldersToImport {
   readonly group: string;
-  /** The number of slots. 0 or less is imported as a limit of 1 and a pause of the group. */
+  /** The number of slots. A value of 0 or less is imported as a paused group with a limit of 1. */
   readonly max: number;
   readonly holders: readonly { readonly id: string; readonly name?: string | undefined }[];
-  /** The name of the other coordinator, for the history. */
+  /** The other coordinator's name, which is recorded in the history. */
   readonly from: string;
 }
 
@@ -19,9 +19,9 @@ export interface ImportOutcome {
   readonly isDeclared: boolean;
   /** Whether the import paused the group because `max` was below 1. */
   readonly isPaused: boolean;
-  /** The ids of the hosts that were imported with a slot. */
+  /** The IDs of the hosts that were imported as slot holders. */
   readonly imported: readonly string[];
-  /** The ids of hosts that already had a record. Their records are unchanged. */
+  /** The IDs of hosts that already had a record, which was left unchanged. */
   readonly known: readonly string[];
 }
 

@@ -9,9 +9,12 @@ import { type Coordination, readCoordination } from './coordinate.ts';
 
 export interface ObserveOptions {
   readonly signal: AbortSignal;
-  /** The minimum time between two statuses. Default 500. */
+  /** The minimum interval between status updates. Default 500. */
   readonly atLeastMs?: number | undefined;
-  /** The maximum time between two statuses: a status can change without a write, when a window opens. Default 2,000. */
+  /**
+   * The maximum interval between status updates, since the status can change without a write, such
+   * as when a window opens. Default 2,000.
+   */
   readonly atMostMs?: number | undefined;
 }
 

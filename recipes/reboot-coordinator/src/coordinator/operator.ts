@@ -56,8 +56,8 @@ export interface OperatorOptions {
 }
 
 /**
- * Manages a fleet: policies, pauses, releases and the history. Each order is one transaction, which also adds a history
- * row.
+ * Manages a fleet's policies, pauses, slots and history. Each action is a single transaction that
+ * also adds a history entry.
  */
 export class Operator {
   readonly #client: Client;
@@ -78,20 +78,24 @@ export class Operator {
     this.#policies = new Policies(this.#store, by, (call) => this.#readAll(call));
   }
 
-  /** Returns the status of the whole fleet at one revision. @throws any error of a call. */
+  /** Returns a consistent snapshot of the whole fleet's status. @throws any client error. */
   async status(call: CallOptions = {}): Promise<FleetStatus> {
     const { fleet, what, warnings } = await this.#readAll(call);
     return { ...statusOf(fleet, what), warnings };
   }
 
-  /** Yields the status after each change. @throws the error that closed the watch; the signal's reason. */
+  /**
+   * Yields the status after each change.
+   * @throws the error that closed the watch, or the signal's abort reason.
+   */
   observe(options: ObserveOptions): AsyncGenerator<FleetStatus, never> {
     return observeFleet(this.#store, options);
   }
 
   /**
-   * Returns the status that a host would have if it registered and requested a reboot now. Writes nothing.
-   * @throws HostRefusedError when the host would be refused, or any error of a call.
+   * Returns the status that a host would have if it registered and requested a reboot now. Writes
+   * nothing.
+   * @throws HostRefusedError when the host would be rejected, or any client error.
    */
   async preview(what: HostPreview, call: CallOptions = {}): Promise<HostStatus> {
     await this.#sync(call);
@@ -101,14 +105,14 @@ export class Operator {
     return previewHost(fleet, what, surroundings.what);
   }
 
-  /** The name of {@link preview} in 0.1.0. */
+  /** An alias for {@link preview}, kept from 0.1.0. */
   foresee(what: HostPreview, call: CallOptions = {}): Promise<HostStatus> {
     return this.preview(what, call);
   }
 
   /**
-   * Declares a group, or changes fields of its policy.
-   * @throws InvalidError when the policy is invalid, or any error of a call.
+   * Declares a group or updates its policy.
+   * @throws InvalidError when the policy is invalid, or any client error.
    */
   async setGroup(
     name: string,
@@ -120,7 +124,10 @@ export class Operator {
     return this.#policies.setGroup(name, change, options);
   }
 
-  /** Returns the effects that {@link setGroup} would have. Writes nothing. @throws the same errors. */
+  /**
+   * Previews the effects of {@link setGroup} without writing anything.
+   * @throws the same errors as `setGroup`.
+   */
   async previewGroup(
     name: string,
     change: Change<GroupPolicy>,
@@ -131,18 +138,23 @@ export class Operator {
   }
 
   /**
-   * Lets the hosts of a group reboot outside of the windows for some time. Limits, checks and pauses still apply.
-   * @throws InvalidError when the group is not declared, or `reason` is empty.
+   * Temporarily allows a group's hosts to reboot outside the maintenance windows. Limits, checks
+   * and pauses still apply.
+   * @throws InvalidError when the group is not declared or `reason` is empty.
    */
   async openGroup(name: string, reason: string, options: OpenOptions = {}): Promise<void> {
     const { forMs = policyDefaults.ignoresWindowsForMs, ...call } = options;
     checkLength(forMs);
-    if (reason.trim() === '') throw invalid('a reboot outside of the windows requires a reason');
+    if (reason.trim() === '')
+      throw invalid('rebooting outside the maintenance windows requires a reason');
     await this.#sync(call);
     await this.#policies.open(name, { reason, forMs }, call);
   }
 
-  /** Ends an order of {@link openGroup} early. @throws InvalidError when there is none. */
+  /**
+   * Undoes {@link openGroup} before it expires.
+   * @throws InvalidError when the group has not been opened.
+   */
   async closeGroup(name: string, call: CallOptions = {}): Promise<void> {
     await this.#sync(call);
     await this.#policies.open(name, undefined, call);
@@ -161,7 +173,10 @@ export class Operator {
     return this.#policies.setFleet(change, options);
   }
 
-  /** Returns the effects that {@link setFleet} would have. Writes nothing. @throws the same errors. */
+  /**
+   * Previews the effects of {@link setFleet} without writing anything.
+   * @throws the same errors as `setFleet`.
+   */
   previewFleet(
     change: Change<FleetPolicy>,
     call: CallOptions = {},
@@ -170,15 +185,15 @@ export class Operator {
   }
 
   /**
-   * Sets the webhooks to which the coordinators send messages. An empty list removes them.
-   * @throws InvalidError when a URL is invalid, or any error of a call.
+   * Sets the webhooks that receive the fleet's notifications. An empty list removes them all.
+   * @throws InvalidError when a URL is invalid, or any client error.
    */
   async setWebhooks(urls: readonly string[], call: CallOptions = {}): Promise<void> {
     await this.#sync(call);
     await writeWebhooks(this.#store, { urls, by: this.#by }, call);
   }
 
-  /** Returns the webhooks without the secret parts of their URLs. */
+  /** Returns the webhook URLs with their secret parts masked. */
   async webhooks(call: CallOptions = {}): Promise<string[]> {
     return (await readWebhooks(this.#client, this.#keys, call)).urls.map(maskedUrl);
   }
@@ -193,8 +208,8 @@ export class Operator {
   }
 
   /**
-   * Pauses a host, a group, the reboots into a version, or the fleet: no slots are granted, and hosts that hold a slot but
-   * have not begun to reboot return it.
+   * Pauses a host, a group, a version or the whole fleet. No new slots are granted, and hosts that
+   * have not started rebooting return theirs.
    */
   async pause(scope: Scope, reason = '', options: PauseOptions = {}): Promise<void> {
     await this.#sync(options);
@@ -202,9 +217,10 @@ export class Operator {
   }
 
   /**
-   * For a group or the fleet, ends the pause if there is one; otherwise closes the breakers and deletes their failures. For a
-   * version, ends its pause and its stop. For a host, ends the pause and the quarantine, and cancels an order of {@link now}. A
-   * paused host keeps the order of its group.
+   * For a group or the fleet, lifts the pause if there is one; otherwise resets the circuit
+   * breakers and clears their failures. For a version, lifts its pause and unblocks it. For a host,
+   * lifts its pause and quarantine and cancels a reboot requested with {@link now}. A paused host
+   * keeps a request made for its whole group.
    */
   async resume(scope: Scope, reason = '', call: CallOptions = {}): Promise<void> {
     await this.#sync(call);
@@ -212,8 +228,9 @@ export class Operator {
   }
 
   /**
-   * Orders a host to reboot next in its group, even if no reboot is needed. Limits, checks and, by default, windows still
-   * apply. A host whose checks are red at the time of the order goes although other hosts are down, too.
+   * Requests a reboot of a host ahead of the rest of its group, even if it does not need one.
+   * Limits, checks and (by default) windows still apply. If the host is failing its checks at the
+   * time of the request, it reboots even while other hosts are down.
    */
   async now(host: string, reason = '', options: NowOptions = {}): Promise<void> {
     await this.#sync(options);
@@ -221,9 +238,10 @@ export class Operator {
   }
 
   /**
-   * Orders one reboot of each host of a group that has an agent and holds no slot, as if all had got an update.
-   * @returns the ids of these hosts.
-   * @throws InvalidError when the group is not declared, or has no such host.
+   * Requests one reboot of every host in a group that has an agent and does not hold a slot, as if
+   * they had all received an update.
+   * @returns the IDs of those hosts.
+   * @throws InvalidError when the group is not declared or has no such hosts.
    */
   async nowInGroup(group: string, reason = '', options: PauseOptions = {}): Promise<string[]> {
     const call = callOf(options);
@@ -233,15 +251,17 @@ export class Operator {
       .filter(({ record, phase }) => record.via === 'agent' && !isHolding(phase))
       .map(({ record }) => record.id);
     if (policy !== undefined && ids.length === 0) {
-      throw invalid(`the group ${group} has no host with an agent and without a slot`);
+      throw invalid(
+        `group ${group} has no hosts to reboot: a host must run an agent and not already hold a slot`,
+      );
     }
     await this.#orders.nowInGroup(group, ids, { ...options, reason });
     return ids;
   }
 
   /**
-   * Releases the slot of a host that cannot release it itself.
-   * @throws InvalidError when the host holds no slot, or `reason` is empty.
+   * Releases a slot on behalf of a host that cannot release it itself.
+   * @throws InvalidError when the host does not hold a slot or `reason` is empty.
    */
   async release(host: string, reason: string, call: CallOptions = {}): Promise<void> {
     await this.#sync(call);
@@ -249,18 +269,22 @@ export class Operator {
   }
 
   /**
-   * Makes a machine whose agent was refused the host: the host itself, for example without its state directory, or its
-   * replacement. The next try of the agent succeeds. The host keeps its slot, its place in the queue and its pause.
-   * @returns the machine.
-   * @throws InvalidError when no machine was refused since the agent of the host last started, or several were and
-   * `bootId` is missing.
+   * Accepts a rejected machine as the host. It may be a replacement, or the host itself after
+   * losing its state directory, for example. The agent's next attempt to register succeeds, and the
+   * host keeps its slot, queue position and any pause.
+   * @returns the accepted machine.
+   * @throws InvalidError when no machine has been rejected since the host's agent last started, or
+   * when several have and `bootId` is missing.
    */
   async confirm(host: string, reason = '', options: ConfirmOptions = {}): Promise<RefusedMachine> {
     await this.#sync(options);
     return this.#orders.confirm(host, reason, options);
   }
 
-  /** Removes a host permanently and releases its slot. Its failures still count for the breakers. */
+  /**
+   * Removes a host permanently and releases its slot. Its failures still count toward the circuit
+   * breakers.
+   */
   async decommission(host: string, reason: string, call: CallOptions = {}): Promise<void> {
     await this.#sync(call);
     const isFound = await removeHost(this.#store, { host, reason, by: this.#by }, call);
@@ -268,16 +292,19 @@ export class Operator {
   }
 
   /**
-   * Imports the slots that another reboot coordinator, such as locksmith or airlock, has granted. Existing records are
-   * unchanged.
-   * @throws InvalidError when a name or an id is invalid, or any error of a call.
+   * Imports the slots granted by another reboot coordinator, such as locksmith or airlock. Existing
+   * records are left unchanged.
+   * @throws InvalidError when a name or ID is invalid, or any client error.
    */
   async importHolders(what: HoldersToImport, call: CallOptions = {}): Promise<ImportOutcome> {
     await this.#sync(call);
     return importHolders(this.#store, { ...what, by: this.#by }, call);
   }
 
-  /** Returns the result that {@link importHolders} would have, without writing anything. @throws the same errors. */
+  /**
+   * Returns the result that {@link importHolders} would have, without writing anything.
+   * @throws the same errors as `importHolders`.
+   */
   previewImport(what: HoldersToImport, call: CallOptions = {}): Promise<ImportOutcome> {
     return previewImport(this.#store, what, call);
   }
@@ -295,8 +322,8 @@ export class Operator {
   }
 
   /**
-   * Yields the rows of {@link history}, then each new row.
-   * @throws any error of a call or a watch; the signal's reason.
+   * Yields the entries returned by {@link history}, then each new entry.
+   * @throws any client or watch error, or the signal's abort reason.
    */
   async *followHistory(
     options: HistoryOptions & { readonly signal: AbortSignal },
@@ -304,7 +331,10 @@ export class Operator {
     yield* followHistory(this.#client, this.#keys, await this.#withId(options));
   }
 
-  /** Returns the id of the host with this id or name. @throws InvalidError when there is none, or more than one. */
+  /**
+   * Returns the ID of the host with this ID or name.
+   * @throws InvalidError unless exactly one host matches.
+   */
   async idOf(host: string, call: CallOptions = {}): Promise<string> {
     checkedId(host);
     // The record may be invalid: `decommission` must be able to remove it. The pause of a removed host lasts.
@@ -317,7 +347,7 @@ export class Operator {
     if (only === undefined) throw unknownHost(host);
     if (named.length === 1) return only.record.id;
     const ids = named.map(({ record }) => record.id).join(', ');
-    throw invalid(`${named.length} hosts are named ${host}: give an id (${ids})`);
+    throw invalid(`${named.length} hosts are named ${host}; specify one by ID (${ids})`);
   }
 
   async #readAll(call: CallOptions): Promise<CurrentFleet> {
@@ -388,17 +418,20 @@ async function removeGroup(
     if (group !== undefined && host !== undefined) {
       const { id, name: shown = id } = host.record;
       throw invalid(
-        `the group ${name} has ${group.hosts.size} ${group.hosts.size === 1 ? 'host' : 'hosts'}, such as ${shown}; start their agents with another ` +
-          `--group, or remove each: lockstep reboot decommission ${id}`,
+        `group ${name} still has ${group.hosts.size} ${group.hosts.size === 1 ? 'host' : 'hosts'}, such as ${shown}; restart their agents ` +
+          'with a different --group, or remove each one with: lockstep ' +
+          `reboot decommission ${id}`,
       );
     }
     if (group !== undefined && (group.failures.size > 0 || group.isBroken)) {
-      throw invalid(`the group ${name} has failures; first lockstep reboot resume --group ${name}`);
+      throw invalid(
+        `group ${name} has recorded failures; clear them first with: lockstep reboot resume --group ${name}`,
+      );
     }
     const waiting = [...groups.values()].find(({ otherCanary }) => otherCanary === name);
     if (waiting !== undefined) {
       throw invalid(
-        `the group ${waiting.name} waits for it; first lockstep reboot groups set ${waiting.name} --no-canary`,
+        `group ${waiting.name} uses this group as its canary; first run: lockstep reboot groups set ${waiting.name} --no-canary`,
       );
     }
     const unchanged = [{ prefix: keys.hosts }, { prefix: keys.failures(name) }];

@@ -28,28 +28,28 @@ export type Scope =
   | 'fleet'
   | { readonly group: string }
   | { readonly host: string }
-  /** Reboots into this OS version. */
+  /** All reboots into this OS version. */
   | { readonly version: string };
 
 export interface PauseOptions extends CallOptions {
-  /** The time after which the pause ends. Default: it lasts until `resume`. */
+  /** How long the pause lasts. By default, until `resume`. */
   readonly forMs?: number | undefined;
-  /** Called with an earlier pause that lasts longer, and therefore stays as it is. */
+  /** Called if an existing pause lasts longer, in which case that pause is kept. */
   readonly onLonger?: ((earlier: Order) => void) | undefined;
 }
 
 export interface NowOptions extends CallOptions {
-  /** Whether the host may reboot outside of the windows. Requires a reason. */
+  /** Whether the host may reboot outside the maintenance windows. Requires a reason. */
   readonly ignoresWindows?: boolean | undefined;
   /**
-   * The time after which the order ends if the host got no slot. Default: 1 hour outside of the windows, otherwise it lasts
-   * until `resume`.
+   * How long before the request expires if the host has not been granted a slot. Defaults to 1 hour
+   * with `ignoresWindows`; otherwise the request lasts until `resume`.
    */
   readonly forMs?: number | undefined;
 }
 
 export interface ConfirmOptions extends CallOptions {
-  /** The boot id of the machine. Required if several machines were refused. */
+  /** The machine's boot ID. Required if several machines were rejected. */
   readonly bootId?: string | undefined;
 }
 
@@ -106,7 +106,7 @@ export class Orders {
     if ('version' in scope) {
       const hasFailures = await this.#forgive(scope.version, call);
       if (!hasFailures && (await client.get(key, call)) === undefined) {
-        throw invalid(`the version ${JSON.stringify(scope.version)} is neither paused nor stopped`);
+        throw invalid(`version ${JSON.stringify(scope.version)} is neither paused nor blocked`);
       }
       await this.#write(order, call);
       return;
@@ -180,7 +180,7 @@ export class Orders {
       others;
     checkLength(forMs);
     if (ignoresWindows && reason.trim() === '') {
-      throw invalid('a reboot outside of the windows requires a reason');
+      throw invalid('rebooting outside the maintenance windows requires a reason');
     }
     // The agent and the coordinator write the record often.
     for (let isWritten = false; !isWritten; ) {
@@ -190,7 +190,7 @@ export class Orders {
       // An agent before 1.2 ends the order when it releases the slot.
       if (isPastReboot(known.phase)) {
         throw invalid(
-          `the host ${host} is ${stateOf(known.phase)} and still holds its slot; give the order when it is done, or after: lockstep reboot release ${host} --reason WHY`,
+          `host ${host} is ${stateOf(known.phase)} and still holds its slot; try again when it has finished, or first run: lockstep reboot release ${host} --reason WHY`,
         );
       }
       const at = clock.now();
@@ -213,7 +213,7 @@ export class Orders {
         {
           kind: 'ordered',
           scope: { host },
-          reason: ignoresWindows ? `outside of the windows: ${reason}` : reason,
+          reason: ignoresWindows ? `outside the maintenance windows: ${reason}` : reason,
           if: [compare.modRevision(key, '=', revision)],
           success: [
             op.put(keys.now(host), JSON.stringify(order)),
@@ -239,7 +239,7 @@ export class Orders {
     const at = clock.now();
     const until = forMs === undefined ? undefined : at + forMs;
     const order: Order = { by: this.#by, reason, at, until, isForGroup: true };
-    const about = `one reboot of each host${reason === '' ? '' : `: ${reason}`}`;
+    const about = `reboot every host once${reason === '' ? '' : `: ${reason}`}`;
     await this.#write({ kind: 'ordered', scope: { group }, reason: about, success: [] }, call);
     for (let from = 0; from < hosts.length; from += ordersAtOnce) {
       const some = hosts.slice(from, from + ordersAtOnce).map((id) => keys.now(id));
@@ -254,7 +254,7 @@ export class Orders {
 
   async release(host: string, reason: string, call: CallOptions): Promise<void> {
     if (reason.trim() === '')
-      throw invalid('a release requires a reason, which is recorded in the history');
+      throw invalid('releasing a slot requires a reason, which is recorded in the history');
     const { client, keys, clock } = this.#store;
     const isAlive = (await client.get(keys.alive(host), call)) !== undefined;
     const isPaused = (await client.get(keys.hostPause(host), call)) !== undefined;
@@ -339,7 +339,8 @@ interface OrderToWrite {
 }
 
 export function checkLength(forMs: number | undefined): void {
-  if (forMs !== undefined && !(forMs > 0)) throw invalid(`forMs is ${forMs}; it must be above 0`);
+  if (forMs !== undefined && !(forMs > 0))
+    throw invalid(`forMs is ${forMs}; it must be greater than 0`);
 }
 
 /** @param replacesInvalid whether a damaged record counts as none. A pause without an end shortens no other. */

@@ -25,33 +25,35 @@ import type { Usage } from '../policy/usage.ts';
 import { callOf, type FleetStore, rethrowAsInvalid } from '../store/fleet-store.ts';
 import { earlierCandidates } from './coordinate.ts';
 
-/** The fields to change. A field that is set to undefined is reset to its default. */
+/** The fields to change. Setting a field to undefined resets it to its default. */
 export type Change<Policy> = { readonly [name in keyof Policy]?: Policy[name] | undefined };
 
 export interface PolicyOptions extends CallOptions {
   /**
-   * If the change lets more hosts go down than before, only one more goes down during this time, so that the change can be
-   * taken back. 0 also ends the wait after an earlier change. Default 0 for a change of limits.
+   * If the change allows more hosts to go down, only one extra host goes down during this period,
+   * which leaves time to undo the change. 0 also ends the delay from an earlier change, and is the
+   * default when limits change.
    *
-   * With more than 0, a new count of a group is not confirmed: it counts as 1 while it would leave no agent up. 0 confirms it.
+   * Any value above 0 leaves a group's new count unconfirmed, so it is treated as 1 while it would
+   * allow every agent to be down. 0 confirms it.
    */
   readonly holdBackMs?: number | undefined;
 }
 
 export interface OpenOptions extends CallOptions {
-  /** The time after which the windows apply again. Default: 1 hour. */
+  /** How long before the maintenance windows apply again. Default 1 hour. */
   readonly forMs?: number | undefined;
 }
 
-/** The effects that a change of a policy would have. */
+/** The effects that a policy change would have. */
 export interface PolicyPreview<Policy> {
   readonly policy: Policy;
-  /** Where more hosts than before could go down at once. */
+  /** The scopes in which more hosts could be down at the same time than before. */
   readonly raises: readonly Raise[];
-  /** Whether the group is not declared yet, and no host names it. */
+  /** Whether the group is undeclared and no host uses it. */
   readonly isNew: boolean;
   readonly status: FleetStatus;
-  /** The ids of the hosts that would get a slot at once. */
+  /** The IDs of the hosts that would get a slot immediately. */
   readonly next: readonly string[];
 }
 
@@ -127,10 +129,10 @@ export class Policies {
     };
     const about = { kind: 'ordered', group, reason: openedText(order) } as const;
     return this.#write(this.#keyOf(group), about, call, (was) => {
-      if (was === undefined) throw invalid(`the group ${group} is not declared`);
+      if (was === undefined) throw invalid(`group ${group} is not declared`);
       const policy = readGroup(was);
       if (order === undefined && policy.opened === undefined) {
-        throw invalid(`the group ${group} was not opened`);
+        throw invalid(`group ${group} has not been opened`);
       }
       return withField(policy, 'opened', opened);
     });
@@ -159,7 +161,7 @@ export class Policies {
       const limit = change.limit ?? before?.limit;
       if (limit === undefined) {
         throw invalid(
-          `the group ${group} needs a limit: how many of its hosts may be down at once`,
+          `group ${group} needs a limit on how many of its hosts may be down at the same time`,
         );
       }
       return { before, policy: checkedPolicy({ ...before, ...change, limit }, readGroup) };
@@ -173,7 +175,7 @@ export class Policies {
     const host = [...fleet.group(group).hosts.values()].find(({ alive }) => alive?.refusesCommands);
     if (host === undefined) return;
     throw invalid(
-      `the agent of ${nameOf(host)} has --no-store-commands, so it would not run this check: give the command to each agent with --check`,
+      `the agent on ${nameOf(host)} uses --no-store-commands, so it would not run this check; pass the command to each agent with --check instead`,
     );
   }
 
@@ -186,7 +188,7 @@ export class Policies {
     const [name] = [...(await earlierCandidates(this.#store, call)), ...agents.map(nameOf)];
     if (name === undefined) return;
     throw invalid(
-      `a group can be its own canary only when all agents and coordinators run version 1.2; first upgrade and restart ${name || 'the coordinator'}`,
+      `a group can only be its own canary if all agents and coordinators run version 1.2 or later; upgrade and restart ${name || 'the coordinator'} first`,
     );
   }
 
@@ -348,9 +350,9 @@ function pastLimits(
 function openedText(
   order: { readonly reason: string; readonly forMs: number } | undefined,
 ): string {
-  if (order === undefined) return 'the windows apply again';
+  if (order === undefined) return 'the maintenance windows apply again';
   const reason = order.reason === '' ? '' : `: ${order.reason}`;
-  return `outside of the windows for ${durationOption(order.forMs)}${reason}`;
+  return `outside the maintenance windows for ${durationOption(order.forMs)}${reason}`;
 }
 
 /** Sets or removes a field. */
@@ -375,7 +377,9 @@ function checkCanary(
   const waiting = [group];
   for (let next: string | undefined = canary; next !== undefined; ) {
     if (waiting.includes(next)) {
-      throw invalid(`the group ${group} would wait for itself: ${[...waiting, next].join(', ')}`);
+      throw invalid(
+        `the canary groups would form a cycle for group ${group}: ${[...waiting, next].join(', ')}`,
+      );
     }
     waiting.push(next);
     const own: string = next;

@@ -12,11 +12,11 @@ import { HostRefusedError } from '../store/errors.ts';
 
 export interface HostPreview {
   readonly facts: HostFacts;
-  /** The request for a reboot; undefined if the host needs none. */
+  /** The reboot request; undefined if the host does not need a reboot. */
   readonly wish?: Pick<RebootRequest, 'reason' | 'target' | 'targetFault' | 'isLast'> | undefined;
-  /** What on the host speaks against a reboot now. */
+  /** The reason this host cannot reboot yet, if any. */
   readonly obstacle?: Doubt | undefined;
-  /** Why the checks of the host are red now. */
+  /** Why the host's checks are failing, if they are. */
   readonly red?: string | undefined;
 }
 
@@ -50,6 +50,6 @@ export function previewHost(
     throw error instanceof PolicyError ? new HostRefusedError(error.message) : error;
   }
   const found = statusOf(fleet, what).hosts.find((one) => one.id === id);
-  if (found === undefined) throw new HostRefusedError(`the record of the host ${id} is invalid`);
+  if (found === undefined) throw new HostRefusedError(`the record for host ${id} is invalid`);
   return found;
 }

@@ -34,7 +34,7 @@ export async function removeHost(
     const { name, group, grant } = record ?? {};
     const guard = await client.get(keys.guard, call);
     const isPaused = (await client.get(keys.hostPause(host), call)) !== undefined;
-    const pause = `its pause lasts until lockstep reboot resume --host ${host}`;
+    const pause = `it stays paused until you run: lockstep reboot resume --host ${host}`;
     const reason = [why, isPaused ? pause : ''].filter((text) => text !== '').join('; ');
     const at = clock.now();
     const isAlive = (await client.get(keys.alive(host), call)) !== undefined;

@@ -4,7 +4,7 @@ import type { Order } from '../policy/records/records.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 
 const reason =
-  'the store was restored or replaced, so later slots and pauses are lost: check which hosts are down, and repeat the orders';
+  'the store was restored or replaced, so recent slots and pauses may be lost; check which hosts are down and reapply any pauses and reboot requests';
 
 /**
  * Pauses a fleet whose records come from another history of the store. A host may be down with a slot that they lack, and a
@@ -41,7 +41,7 @@ export class StoreMark {
       this.#store.historyRow({
         kind: 'stands still',
         ...order,
-        reason: `${reason}; then lockstep reboot resume --all`,
+        reason: `${reason}, then run: lockstep reboot resume --all`,
       }),
     ];
     const { succeeded, header } = await client.txn(

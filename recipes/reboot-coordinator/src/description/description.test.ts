@@ -60,14 +60,14 @@ test('hostLines includes the reason of a pause', () => {
   ).hosts.map((host) => hostLines(host, now + 90_000));
   assert.deepEqual(waiting, [
     'web-1 (id a), group web: waiting for 1 min',
-    '  asks for a reboot: kernel',
-    'why it does not reboot:',
-    '  the host is paused by ann: the sale; lockstep reboot resume --host web-1',
+    '  reboot requested: kernel',
+    'why it is not rebooting:',
+    '  the host is paused by ann: the sale; to continue, run lockstep reboot resume --host web-1',
   ]);
   assert.deepEqual(idle, [
     'b, group web: idle for 1 min',
-    'its client has not asked for a slot',
-    'the host is paused by ann: the sale; lockstep reboot resume --host b',
+    'its FleetLock client has not requested a slot',
+    'the host is paused by ann: the sale; to resume it, run: lockstep reboot resume --host b',
   ]);
 });
 
@@ -76,15 +76,18 @@ test('StatusChanges returns new and changed lines, and removed hosts and groups'
   const group = { [keys.group('web')]: '{"limit":{"count":1}}' };
   const idle = statusFrom([{ id: 'a' }, { id: 'b' }], group);
   assert.deepEqual(changes.linesOf(idle), [
-    'the fleet: reboots may go on',
-    'web: 0 of 1 slots taken',
+    'the fleet: reboots are allowed',
+    'web: 0 of 1 slots in use',
     'web/a: idle',
     'web/b: idle',
   ]);
   assert.deepEqual(changes.linesOf({ ...idle, at: now + 60_000 }), [], 'time is no change');
   const waiting = statusFrom([{ id: 'a', state: 'waiting', request }], group);
-  assert.deepEqual(changes.linesOf(waiting), ['web/a: waits for a slot, kernel', 'web/b: gone']);
-  assert.deepEqual(changes.linesOf(statusFrom([])), ['web: no longer there', 'web/a: gone']);
+  assert.deepEqual(changes.linesOf(waiting), [
+    'web/a: waiting for a slot, kernel',
+    'web/b: removed',
+  ]);
+  assert.deepEqual(changes.linesOf(statusFrom([])), ['web: removed', 'web/a: removed']);
 });
 
 test('openingText says when the window of a group ends or the next one begins', () => {
@@ -110,7 +113,7 @@ test('openingText says when the window of a group ends or the next one begins', 
     unknownGroupText('wbe', ['db', 'web']),
     'unknown group "wbe"; declared groups are db, web',
   );
-  assert.equal(unknownGroupText('wbe', []), 'unknown group "wbe"; no group is declared');
+  assert.equal(unknownGroupText('wbe', []), 'unknown group "wbe"; no groups are declared');
 });
 
 test('a closed window says when it opens, in the time zone of the group, and how long that takes', () => {
@@ -121,7 +124,7 @@ test('a closed window says when it opens, in the time zone of the group, and how
   const [block] = hosts[0]?.whyNot ?? [];
   assert.equal(
     block && reasonText(block, now),
-    'it is outside of its windows (daily 18:00-20:00 Europe/Berlin), and the group opens at Mon 2026-05-04 18:00 Europe/Berlin, in 4 h',
+    'the maintenance window is closed (daily 18:00-20:00 Europe/Berlin); the group opens at Mon 2026-05-04 18:00 Europe/Berlin, in 4 h',
   );
   assert.equal(groups[0]?.timeZone, 'Europe/Berlin');
 });
@@ -132,7 +135,7 @@ test('hostLines names the order that helps a waiting host, and no other', () => 
     return first === undefined ? [] : hostLines(first, now);
   };
   const urgent = 'for an urgent update: lockstep reboot now a --ignore-windows --reason WHY';
-  const retry = 'to try again at once: lockstep reboot now a';
+  const retry = 'to retry immediately: lockstep reboot now a';
   const policy = { limit: { count: 1 }, windows: ['daily 18:00-20:00'] };
   const closed = { [keys.group('web')]: JSON.stringify(policy) };
   assert.equal(linesOf({}, closed).at(-1), urgent);
@@ -155,13 +158,16 @@ test('hostLines describes a host that is late, and one whose agent has just star
   };
   const late = { grant, state: 'overdue', overdueIn: 'verifying' } as const;
   assert.deepEqual(linesOf(late).slice(1), [
-    '  has the slot 7 for 0 s',
-    'it keeps its slot until it serves again; it is back, and its checks must stay green',
+    '  has held slot 7 for 0 s',
+    'it keeps its slot until it is back in service; it is back up, but its checks must keep passing for the soak period',
   ]);
-  assert.match(linesOf({ ...late, unfit: 'red' }).at(-1) ?? '', /correct the host or the check$/);
-  assert.match(linesOf({ grant, state: 'draining' })[1] ?? '', /, to begin by Mon 2026-05-04/);
+  assert.match(linesOf({ ...late, unfit: 'red' }).at(-1) ?? '', /fix the host or the check$/);
+  assert.match(
+    linesOf({ grant, state: 'draining' })[1] ?? '',
+    /, must start rebooting by Mon 2026-05-04/,
+  );
   assert.deepEqual(linesOf({}).slice(1), [
-    'it has just gone into service; it counts as up when its checks have stayed green',
+    'it has just entered service; it will count as up once its checks have passed for the soak period',
   ]);
   assert.match(linesOf({ provenIn: 'earlier' })[1] ?? '', /^its agent has just connected; /);
   assert.match(linesOf({ isDrained: true }).at(-1) ?? '', /^it is still drained; /);
@@ -172,17 +178,24 @@ test('reasonText says when a host that returned its slot tries again', () => {
   const later = { ...request, notBefore: now + 600_000, gaveBack };
   const { hosts } = statusFrom([{ id: 'a', state: 'waiting', request: later }]);
   const block = hosts[0]?.whyNot?.find(({ kind }) => kind === 'later');
-  assert.equal(block && reasonText(block, now), `last time, ${gaveBack}; next try in 10 min`);
+  assert.equal(
+    block && reasonText(block, now),
+    `on the last attempt, ${gaveBack}; retrying in 10 min`,
+  );
 });
 
 test('reasonText says how long a reason lasts', () => {
   const until = now + 240_000;
-  const gap = { kind: 'gap', message: 'the group "web" keeps a gap', until } as const;
-  assert.equal(reasonText(gap, now), 'the group "web" keeps a gap; this ends in 4 min');
-  const raised = { kind: 'full', message: '--yes lets the others go at once', until } as const;
+  const gap = { kind: 'gap', message: 'group "web" keeps a gap', until } as const;
+  assert.equal(reasonText(gap, now), 'group "web" keeps a gap; 4 min remaining');
+  const raised = {
+    kind: 'full',
+    message: 'to let the others start immediately, run: --yes',
+    until,
+  } as const;
   assert.equal(
     reasonText(raised, now),
-    '--yes lets the others go at once, otherwise they may go in 4 min',
+    'to let the others start immediately, run: --yes, or wait 4 min',
   );
   assert.equal(reasonText(raised, until), raised.message);
 });
@@ -202,9 +215,9 @@ test('a history entry is formatted as a line, as a log line and as a sentence', 
   );
   assert.equal(
     logLine(granted),
-    '2026-05-04T12:00:00.000Z granted web-1 of web, slot 3, by coordinator: kernel',
+    '2026-05-04T12:00:00.000Z granted web-1 in web, slot 3, by coordinator: kernel',
   );
-  assert.equal(historySentence(granted), 'web-1 (web) takes its turn: kernel');
+  assert.equal(historySentence(granted), 'web-1 (web) acquired a slot: kernel');
   const paused = { kind: 'paused', at: now, by: 'ann', group: 'web', reason: '' } as const;
   assert.equal(historyLine(paused), '2026-05-04T12:00:00Z  paused  web  (by ann)');
   assert.equal(logLine(paused), '2026-05-04T12:00:00.000Z paused group web, by ann');

@@ -39,6 +39,6 @@ export function hostsByGroup({
 /** `unknown group "wbe"; declared groups are db, web` */
 export function unknownGroupText(group: string, groups: readonly string[]): string {
   const declared =
-    groups.length === 0 ? 'no group is declared' : `declared groups are ${groups.join(', ')}`;
+    groups.length === 0 ? 'no groups are declared' : `declared groups are ${groups.join(', ')}`;
   return `unknown group ${JSON.stringify(group)}; ${declared}`;
 }

@@ -15,41 +15,41 @@ export function historyLine(entry: HistoryEntry): string {
   return `${utcTime(at)}  ${kind}${about === '' ? '' : `  ${about}`}  (${facts})${reasonOf(entry)}`;
 }
 
-/** `2026-03-01T12:00:00.000Z granted web-1 of web, slot 3, by coordinator: linux-image-6.1` */
+/** `2026-03-01T12:00:00.000Z granted web-1 in web, slot 3, by coordinator: linux-image-6.1` */
 export function logLine(entry: HistoryEntry): string {
   const { at, kind, host, name = host, group, grant, version, by } = entry;
   const isOfVersion = name === undefined && group === undefined && version !== undefined;
   const who = isOfVersion ? ` version ${version}` : name === undefined ? '' : ` ${name}`;
-  const of = group === undefined ? '' : ` ${name === undefined ? 'group' : 'of'} ${group}`;
+  const of = group === undefined ? '' : ` ${name === undefined ? 'group' : 'in'} ${group}`;
   const slot = grant === undefined ? '' : `, slot ${grant}`;
   return `${new Date(at).toISOString()} ${kind}${who}${of}${slot}, by ${by}${reasonOf(entry)}`;
 }
 
 /** What follows the name of the host or the group. A turn may be a reboot or an installation. */
 const sentences: Partial<Readonly<Record<HistoryKind, (version: string | undefined) => string>>> = {
-  granted: () => 'takes its turn',
+  granted: () => 'acquired a slot',
   done: (version) => `is back in service${version === undefined ? '' : ` on ${version}`}`,
   failed: failedText,
-  'given back': () => 'did not reboot and gave its slot back',
-  'unplanned reboot': () => 'has rebooted without a slot',
-  quarantined: () => 'is stopped',
+  'given back': () => 'returned its slot without rebooting',
+  'unplanned reboot': () => 'rebooted without a slot',
+  quarantined: () => 'was quarantined',
   overdue: (version) =>
-    `is late${version === undefined ? '' : ` with ${version}`}, and keeps its slot`,
-  'breaker open': () => 'is stopped',
-  released: () => 'had its slot taken away',
-  'unknown group': () => 'asks for a group that is not declared',
-  'id in use twice': () => 'has an id that two machines use',
-  'cannot tell': () => 'may stay unpatched',
-  'long wait': () => 'has waited too long for its reboot',
-  confirmed: () => 'goes on as another machine',
+    `is overdue${version === undefined ? '' : ` on ${version}`} and still holds its slot`,
+  'breaker open': () => 'was halted',
+  released: () => 'had its slot released by an operator',
+  'unknown group': () => 'is trying to use an undeclared group',
+  'id in use twice': () => 'shares its ID with another machine',
+  'cannot tell': () => 'may be unpatched',
+  'long wait': () => 'has been waiting too long to reboot',
+  confirmed: () => 'was reassigned to another machine',
 };
 
-/** `web-1 (web) takes its turn: linux-image-6.1` */
+/** `web-1 (web) acquired a slot: linux-image-6.1` */
 export function historySentence(entry: HistoryEntry): string {
   const { kind, host, name = host, group, version } = entry;
-  if (kind === 'version blocked') return `the update to ${version} is stopped${reasonOf(entry)}`;
-  const ofGroup = group === undefined ? 'the fleet' : `the group ${group}`;
-  if (kind === 'stands still') return `${ofGroup} needs you${reasonOf(entry)}`;
+  if (kind === 'version blocked') return `the update to ${version} is blocked${reasonOf(entry)}`;
+  const ofGroup = group === undefined ? 'the fleet' : `group ${group}`;
+  if (kind === 'stands still') return `${ofGroup} needs attention${reasonOf(entry)}`;
   const who = name === undefined ? ofGroup : `${name} (${group ?? 'no group'})`;
   const sentence = Object.hasOwn(sentences, kind) ? sentences[kind]?.(version) : kind;
   return `${who} ${sentence}${reasonOf(entry)}`;

@@ -21,31 +21,31 @@ import { roundedDuration } from './time.ts';
 export function hostLines(host: HostStatus, now: number, timeZone = 'UTC'): string[] {
   const { id, group, state, since, request, position, whyNot = [], grant } = host;
   const title = hostName(host) === id ? id : `${hostName(host)} (id ${id})`;
-  const place = position === undefined ? '' : `, place ${position} in line`;
+  const place = position === undefined ? '' : `, position ${position} in the queue`;
   const zone = host.zone === undefined ? '' : `, zone ${host.zone}`;
   const lines = [
     `${title}, group ${group}${zone}: ${stateText(host)} for ${roundedDuration(now - since)}${place}`,
   ];
   if (host.labels !== undefined) lines.push(`  labels ${showLabels(host.labels)}`);
-  if (request !== undefined) lines.push(`  asks for a reboot: ${request.reason}`);
+  if (request !== undefined) lines.push(`  reboot requested: ${request.reason}`);
   if (versionText(host) !== '') lines.push(`  version ${versionText(host)}`);
   if (grant !== undefined) {
     const isUp = state === 'granted' || state === 'draining';
     const by =
       grant.rebootBy === undefined || !isUp
         ? ''
-        : `, to begin by ${localTimeText(grant.rebootBy, timeZone)}`;
-    lines.push(`  has the slot ${grant.id} for ${roundedDuration(now - grant.at)}${by}`);
+        : `, must start rebooting by ${localTimeText(grant.rebootBy, timeZone)}`;
+    lines.push(`  has held slot ${grant.id} for ${roundedDuration(now - grant.at)}${by}`);
   }
   if (host.hasNoChecks) lines.push(`  ${noChecksText(host)}`);
   if (host.failure !== undefined) lines.push(`  failed: ${host.failure.reason}`);
   lines.push(...refusalTexts(host, now).map((text) => `  ${text}`));
   const red = firstOf(hostProblems(host, now), 'red');
   if (red !== undefined && grant === undefined)
-    lines.push(`  the host uses up a slot of its group, because ${red.why}`);
+    lines.push(`  the host counts against its group's limit because ${red.why}`);
   if (state !== 'waiting') return [...lines, ...nextStepLines(host, now)];
   const reasons = whyNot.map((block) => `  ${reasonText(block, now)}`);
-  return [...lines, 'why it does not reboot:', ...reasons, ...orderLines(host)];
+  return [...lines, 'why it is not rebooting:', ...reasons, ...orderLines(host)];
 }
 
 /** Returns the orders that let a waiting host go earlier. */
@@ -54,11 +54,11 @@ function orderLines(host: HostStatus): string[] {
   const lines: string[] = [];
   const isAmongDown = whyNot.some(({ kind, isLasting }) => kind.endsWith('full') && isLasting);
   if (redCheckOf(host) !== undefined && isAlive && isAmongDown) {
-    lines.push(`only if it serves nothing: lockstep reboot now ${id}`);
+    lines.push(`only if it is not serving traffic: lockstep reboot now ${id}`);
   }
   // A host whose agent has just started has nothing to try again.
   if (whyNot.some(({ kind, until }) => kind === 'later' && until !== undefined)) {
-    lines.push(`to try again at once: lockstep reboot now ${id}`);
+    lines.push(`to retry immediately: lockstep reboot now ${id}`);
   }
   if (whyNot.some(({ kind }) => kind === 'window_closed')) {
     lines.push(`for an urgent update: lockstep reboot now ${id} --ignore-windows --reason WHY`);
@@ -73,19 +73,24 @@ function nextStepLines(host: HostStatus, now: number): string[] {
   if (grant === undefined) {
     const problem = firstOf(problems, 'left', 'absent', 'starting');
     if (problem?.kind === 'absent')
-      lines.push(`${problem.why}, so nobody knows whether it needs a reboot`, problem.cure ?? '');
+      lines.push(
+        `${problem.why}, so it is unknown whether the host needs a reboot`,
+        problem.cure ?? '',
+      );
     else if (problem !== undefined) lines.push(problemText(problem));
-    else if (via !== 'agent') lines.push('its client has not asked for a slot');
-    else lines.push(unknownNeedText(host) ?? 'its agent sees no need for a reboot');
+    else if (via !== 'agent') lines.push('its FleetLock client has not requested a slot');
+    else lines.push(unknownNeedText(host) ?? 'its agent reports that no reboot is needed');
   }
   if (paused !== undefined) {
-    lines.push(`the host is paused by ${orderText(paused)}; lockstep reboot resume --host ${id}`);
+    lines.push(
+      `the host is paused by ${orderText(paused)}; to resume it, run: lockstep reboot resume --host ${id}`,
+    );
   }
   const quarantine = firstOf(problems, 'quarantined');
-  if (quarantine !== undefined) lines.push(`it is stopped, since ${problemText(quarantine)}`);
+  if (quarantine !== undefined) lines.push(`it is quarantined: ${problemText(quarantine)}`);
   const delay = delayText(host, now);
   if (delay !== undefined) lines.push(delay);
   const cure = firstOf(problems, 'failed', 'overdue')?.cure;
-  if (cure !== undefined) lines.push(`it keeps its slot until it serves again; ${cure}`);
+  if (cure !== undefined) lines.push(`it keeps its slot until it is back in service; ${cure}`);
   return lines;
 }

@@ -9,7 +9,6 @@ export type HostSign = HostState | HostMark;
 export const hostSigns: readonly HostSign[] = [...hostStates, ...hostMarks];
 
 export function signText(sign: HostSign): string {
-  if (sign === 'quarantined') return 'stopped';
   return sign === 'absent' ? 'agent not connected' : sign;
 }
 

@@ -39,12 +39,13 @@ export function versionText({ version, request }: HostStatus): string {
 }
 
 export function causeText({ request, failure, refusedAt }: HostStatus): string {
-  const refusal = refusedAt === undefined ? undefined : 'another agent with its id was refused';
+  const refusal =
+    refusedAt === undefined ? undefined : 'another agent with the same ID was rejected';
   const troubles = [refusal, failure?.reason].filter((text) => text !== undefined);
   if (request === undefined) return troubles.join('; ');
   return troubles.length === 0
     ? request.reason
-    : `${troubles.join('; ')}; it reboots for: ${request.reason}`;
+    : `${troubles.join('; ')}; reboot reason: ${request.reason}`;
 }
 
 /**
@@ -58,15 +59,16 @@ export function delayText(host: HostStatus, now?: number): string | undefined {
   // The failure is shown already.
   if ('failure' in phase) return phase.failure.reason === host.unfit ? undefined : red;
   const absence = problemOf(host, 'absent');
-  if (absence !== undefined) return `${absence.why}: start it`;
-  if (phase.kind === 'drained') return 'it has drained, and waits for the second decision';
-  if (phase.kind === 'calledOff') return `its reboot is called off: ${phase.verdict.whyNot}`;
+  if (absence !== undefined) return `${absence.why}; start the agent`;
+  if (phase.kind === 'drained')
+    return "it is drained and waiting for the coordinator's final approval";
+  if (phase.kind === 'calledOff') return `its reboot was canceled: ${phase.verdict.whyNot}`;
   if (phase.kind === 'granted') return obstacleOf(host)?.why ?? red;
   if (!('wait' in phase) || phase.wait === undefined) return red;
   const { what, until } = phase.wait;
   const left =
-    now === undefined ? '' : `, for at most ${roundedDuration(Math.max(0, until - now))} more`;
-  return `it waits for ${what}${left}`;
+    now === undefined ? '' : ` (up to ${roundedDuration(Math.max(0, until - now))} more)`;
+  return `it is waiting for ${what}${left}`;
 }
 
 /** Returns why the host is not known to be patched, besides a request for a reboot. */
@@ -125,17 +127,17 @@ export function reasonText({ kind, message, until }: Block, now: number): string
   const time = roundedDuration(until - now);
   switch (kind) {
     case 'condition':
-      return `${message}; checked again in ${time}`;
+      return `${message}; rechecking in ${time}`;
     case 'later':
-      return `${message}; next try in ${time}`;
+      return `${message}; retrying in ${time}`;
     // The message ends with the time at which the window opens.
     case 'window_closed':
       return `${message}, in ${time}`;
     // The message ends with the command that lets the others go after an order that raised a limit.
     case 'full':
-      return `${message}, otherwise they may go in ${time}`;
+      return `${message}, or wait ${time}`;
     default:
-      return `${message}; this ends in ${time}`;
+      return `${message}; ${time} remaining`;
   }
 }
 

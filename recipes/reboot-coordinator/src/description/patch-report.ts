@@ -60,7 +60,7 @@ export function patchReport({ at, hosts: all, groups, blocks }: FleetStatus): Pa
     return [{ group: name, since: standstill.since, why }];
   });
   const faults = [
-    ...(hosts.length === 0 ? ['no host has registered'] : []),
+    ...(hosts.length === 0 ? ['no hosts have registered'] : []),
     ...clones,
     ...blocks
       .filter(
@@ -84,16 +84,16 @@ function waitText(host: HostStatus, now: number): string {
 
 /** The records do not tell which agents install updates, or ask needrestart. */
 const notChecked: readonly string[] = [
-  'not checked: whether updates wait to be installed, unless the agent has --install',
-  'not checked: whether services still run replaced libraries, unless the host has needrestart',
+  'not checked: updates that are not installed yet (unless the agent uses --install)',
+  'not checked: services still using outdated libraries (unless the host has needrestart)',
 ];
 
 /** @param shownMax the number of hosts to show in each list. */
 export function patchLines(report: PatchReport, shownMax: number): string[] {
   const { at, isPatched, hosts, waiting, outdated = [], unknown, standstills, faults } = report;
   if (isPatched) {
-    const count = hosts === 1 ? '1 host needs' : `${hosts} hosts need`;
-    return [`patched: ${count} no reboot`, ...notChecked];
+    const count = hosts === 1 ? '1 host, no reboot' : `${hosts} hosts, no reboots`;
+    return [`patched: ${count} needed`, ...notChecked];
   }
   const time = (since: number | undefined): string =>
     since === undefined ? '' : ` for ${roundedDuration(at - since)}`;
@@ -109,10 +109,10 @@ export function patchLines(report: PatchReport, shownMax: number): string[] {
     ...faults,
     ...standstills.map(
       ({ group, since, why }) =>
-        `the group ${group} has waited${time(since)}, and needs you: ${why}`,
+        `group ${group} has been waiting${time(since)} and needs attention: ${why}`,
     ),
-    ...list('wait for a reboot, or have not finished it', waiting),
-    ...list('run an older version than they have installed', outdated),
+    ...list('are waiting to reboot or have not finished rebooting', waiting),
+    ...list('are running an older version than the one installed', outdated),
     ...list('cannot tell whether they need a reboot', unknown),
   ];
 }

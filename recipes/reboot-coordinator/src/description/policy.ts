@@ -20,7 +20,7 @@ export function groupSettings(policy: GroupPolicy, group = ''): readonly Setting
   const { canary, canaryForMs = policyDefaults.canaryForMs } = policy;
   const { canaryForMs: _, ...rows } = groupRows;
   const canaryText =
-    canary === undefined ? 'none' : `the group ${canary}, for ${durationOption(canaryForMs)}`;
+    canary === undefined ? 'none' : `group ${canary}, for ${durationOption(canaryForMs)}`;
   const breakAfter = {
     ...rows.breakAfter,
     default: breakAfterOf(group, { limit: policy.limit, canary }),

@@ -21,8 +21,8 @@ export class StatusChanges {
     for (const [subject, fact] of this.#last) {
       if (facts.has(subject)) continue;
       const [title = ''] = fact.split(': ');
-      if (subject.startsWith('host ')) lines.push(`${title}: gone`);
-      else if (subject.startsWith('group ')) lines.push(`${title}: no longer there`);
+      if (subject.startsWith('host ')) lines.push(`${title}: removed`);
+      else if (subject.startsWith('group ')) lines.push(`${title}: removed`);
     }
     this.#last = facts;
     return lines;
@@ -34,13 +34,13 @@ function factsOf(status: FleetStatus): ReadonlyMap<string, string> {
   const held = status.blocks.map(({ message }) => message).join('; ');
   facts.set(
     'fleet',
-    `the fleet: ${held === '' ? 'reboots may go on' : `reboots wait, because ${held}`}`,
+    `the fleet: ${held === '' ? 'reboots are allowed' : `reboots are on hold because ${held}`}`,
   );
   for (const { name, taken, slots, blocks } of status.groups) {
     // The lines of the hosts already show that all slots are in use.
     const why = blocks.filter(({ kind }) => kind !== 'full').map(({ message }) => message);
-    const text = why.length === 0 ? '' : `, reboots wait, because ${why.join('; ')}`;
-    facts.set(`group ${name}`, `${name}: ${taken} of ${slots} slots taken${text}`);
+    const text = why.length === 0 ? '' : `, reboots are on hold because ${why.join('; ')}`;
+    facts.set(`group ${name}`, `${name}: ${taken} of ${slots} slots in use${text}`);
   }
   for (const host of status.hosts) facts.set(`host ${host.id}`, hostFact(status, host));
   return facts;
@@ -51,7 +51,7 @@ function hostFact(status: FleetStatus, host: HostStatus): string {
   if (host.state === 'waiting') {
     const own = ownReasons(status, host).filter(({ kind }) => kind !== 'behind' && kind !== 'next');
     const why = own.length === 0 ? '' : `: ${own.map(({ message }) => message).join('; ')}`;
-    return `${title}: waits for a slot, ${causeText(host)}${why}`;
+    return `${title}: waiting for a slot, ${causeText(host)}${why}`;
   }
   if (isDown(host) && host.grant === undefined) return `${title}: down, ${downText(host, 0)}`;
   const texts = [versionText(host), causeText(host), unknownNeedText(host) ?? ''];

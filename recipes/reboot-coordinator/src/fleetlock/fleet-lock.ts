@@ -117,7 +117,7 @@ export class FleetLock {
       if (wrong !== undefined) return wrong;
       const kv = await this.#client.get(this.#keys.group(group));
       if (kv === undefined) {
-        const value = `the group ${JSON.stringify(group)} is not declared; to declare it, run lockstep reboot groups set ${group} --limit 1`;
+        const value = `group ${JSON.stringify(group)} is not declared; to declare it, run: lockstep reboot groups set ${group} --limit 1`;
         await this.#alert(id, group);
         return { status: 400, kind: 'unknown_group', value };
       }
@@ -178,7 +178,7 @@ export class FleetLock {
       if (refused !== undefined) return refused;
       if (host !== undefined && isHolding(host.phase)) {
         if (host.group !== group) {
-          const next = `before requesting a slot of ${group}, send steady-state for ${host.group}`;
+          const next = `before requesting a slot in ${group}, send steady-state for ${host.group}`;
           return heldInOtherGroup(host, next);
         }
         if (host.phase.kind !== 'granted') return this.#repeated(host);
@@ -306,7 +306,7 @@ export class FleetLock {
       // After a timeout, the client may have sent further requests and hold another slot.
       if (signal.aborted) return clientGone;
       if (host !== undefined && isHolding(host.phase) && host.group !== group) {
-        const next = `send steady-state for ${host.group}, or run lockstep reboot release ${id} --reason '...'`;
+        const next = `send steady-state for ${host.group}, or run: lockstep reboot release ${id} --reason WHY`;
         return heldInOtherGroup(host, next);
       }
       const step = this.#steadyStep(host, held, { id, group });
@@ -344,7 +344,7 @@ export class FleetLock {
     }
     if (grant.id !== held) return undefined;
     if (host.phase.kind !== 'granted') return finished(host, grant.id, at);
-    const reason = 'the host is in steady state';
+    const reason = 'the host reported steady state';
     return givenBack(host, { grant: grant.id, at, reason, notBefore: at, isAsking: false });
   }
 
@@ -365,7 +365,7 @@ export class FleetLock {
     const { groups } = this.#alerts;
     if (groups.has(group) || groups.size >= alertsMax) return;
     const key = `${this.#keys.history}${String(minute).padStart(15, '0')}-unknown-${encodeURIComponent(group)}`;
-    const reason = 'the host requested a slot of an undeclared group by FleetLock';
+    const reason = 'the host requested a slot in an undeclared group via FleetLock';
     const entry = JSON.stringify({
       kind: 'unknown group',
       at,
@@ -382,13 +382,14 @@ export class FleetLock {
 const stoppedWithSlot: FleetLockAnswer = {
   status: 423,
   kind: 'failed_lock_paused',
-  value: 'the host keeps its slot, but its reboot is paused or stopped; see lockstep reboot status',
+  value:
+    'the host keeps its slot, but its reboot is paused or blocked; see "lockstep reboot status"',
 };
 
 const superseded: FleetLockAnswer = {
   status: 409,
   kind: 'superseded',
-  value: 'a later steady-state request has withdrawn this request',
+  value: 'this request was superseded by a later steady-state request',
 };
 
 const clientGone: FleetLockAnswer = {
@@ -422,6 +423,6 @@ function hostHasAgent(id: string): FleetLockAnswer {
 }
 
 function heldInOtherGroup({ id, group }: RegisteredHost, next: string): FleetLockAnswer {
-  const value = `${id} holds a slot of the group ${group}; ${next}`;
+  const value = `${id} holds a slot in group ${group}; ${next}`;
   return { status: 409, kind: 'held_in_other_group', value };
 }

@@ -83,7 +83,7 @@ export function longWaits(
   const late = ofHosts.filter(({ kind }) => kind === 'long-wait');
   if (late.length === 0) return [];
   const reasons = reasonsIn(fleet, group, what);
-  const others = late.length > namedMax ? `, like ${late.length - 1} other hosts` : '';
+  const others = late.length > namedMax ? `, along with ${late.length - 1} other hosts` : '';
   return late
     .sort((a, b) => (a.since ?? 0) - (b.since ?? 0))
     .slice(0, namedMax)

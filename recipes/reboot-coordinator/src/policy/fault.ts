@@ -1,4 +1,6 @@
-/** Thrown for an invalid policy, window, limit or record. The message says how to correct the value. */
+/**
+ * Thrown for an invalid policy, window, limit or record. The message explains how to fix the value.
+ */
 export class PolicyError extends Error {
   override readonly name = 'PolicyError';
 }

@@ -43,9 +43,9 @@ export class FleetGroup {
     this.name = name;
   }
 
-  /** `the group "db"` */
+  /** For example, `group "db"`. */
   get title(): string {
-    return `the group ${JSON.stringify(this.name)}`;
+    return `group ${JSON.stringify(this.name)}`;
   }
 
   /** @throws PolicyError when a window is invalid. The group is then treated as undeclared. */

@@ -372,7 +372,9 @@ function isOrder({ kind }: FleetKey): boolean {
 
 function grantsIn(value = '0'): number {
   if (/^\d{1,15}$/.test(value)) return Number(value);
-  throw new PolicyError(`the guard must be the number of grants, not ${JSON.stringify(value)}`);
+  throw new PolicyError(
+    `the guard record must contain the number of grants, not ${JSON.stringify(value)}`,
+  );
 }
 
 interface Counted {

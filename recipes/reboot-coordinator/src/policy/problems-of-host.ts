@@ -11,15 +11,18 @@ import { refusedMachines, replacementHint } from './steps/refusals.ts';
 import { cloneAdvice, isLivingClone } from './steps/registration.ts';
 import { needsPerson } from './steps/unknown-need.ts';
 
-/** Something that is wrong. Its sentences are for people, and do not change as time passes. */
+/**
+ * A problem with a host, a group or the fleet. Its messages are human-readable and contain no
+ * elapsed times.
+ */
 export interface Problem<Kind extends string = string> {
   readonly kind: Kind;
-  /** When the problem began, if the records tell. */
+  /** When the problem started, if known. */
   readonly since?: number | undefined;
   readonly why: string;
-  /** What ends the problem, unless `why` says so. */
+  /** How to fix the problem, unless `why` already explains that. */
   readonly cure?: string | undefined;
-  /** False while the problem is ordinary, and can be expected to end by itself. */
+  /** False while the problem is routine and expected to resolve without intervention. */
   readonly needsPerson: boolean;
 }
 
@@ -43,24 +46,26 @@ export type HostProblem = Problem<
   | 'no-checks'
 >;
 
-/** A host's record, and what its other keys and the policy of its group add. */
+/** A host's record, combined with its other keys and its group's policy. */
 export interface HostView extends HostRecord {
   /** Whether the agent is connected; always true for a host without an agent. */
   readonly isAlive: boolean;
-  /** Set while the agent has not proven that the checks are green. The host counts as down. */
+  /**
+   * Set until the agent has confirmed that the checks pass. Until then, the host counts as down.
+   */
   readonly isUnproven?: true | undefined;
-  /** Set if the agent is too old to record that its sources fail. */
+  /** Set if the agent is too old to report failing sources. */
   readonly hidesFaults?: true | undefined;
-  /** Set if neither the agent nor the group has a check. */
+  /** Set if neither the agent nor the group has any checks. */
   readonly hasNoChecks?: true | undefined;
   /**
-   * Whether the agent can tell the version after a reboot; undefined if the agent is away, or older
-   * than 1.2.
+   * Whether the agent can determine which version the host will boot; undefined if the agent is
+   * disconnected or older than 1.2.
    */
   readonly knowsTarget?: boolean | undefined;
   readonly paused?: Order | undefined;
   readonly isQuarantined: boolean;
-  /** Set if the agent was stopped for good: when the coordinator removes the host. */
+  /** When the coordinator will remove the host. Set only if the agent was stopped permanently. */
   readonly removalAt?: number | undefined;
 }
 
@@ -134,7 +139,7 @@ export function problemText({ why, cure }: Problem): string {
 
 function departureOf({ leftAt: since, removalAt }: HostView): HostProblem | undefined {
   if (removalAt === undefined) return undefined;
-  const cure = `the host is removed at ${localTimeText(removalAt, 'UTC')}`;
+  const cure = `the host will be removed at ${localTimeText(removalAt, 'UTC')}`;
   return { kind: 'left', since, why: 'its agent has stopped', cure, needsPerson: false };
 }
 
@@ -146,17 +151,17 @@ function setbackOf(host: HostView, phase: Phase): HostProblem | undefined {
   return { kind, since: phase.since, why: phase.failure.reason, cure, needsPerson: true };
 }
 
-const repair = 'correct the host or the check';
+const repair = 'fix the host or the check';
 
 function slotCureOf(host: HostView, phase: Phase): string {
   const [{ via, isAlive, unfit }, id] = [host, hostWord(host)];
   if (via !== 'agent')
-    return `look at its console, and only if it cannot come back: lockstep reboot release ${id} --reason WHY`;
+    return `check its console, and only if it cannot be recovered, run: lockstep reboot release ${id} --reason WHY`;
   // A released slot would be used up by the same host again, as long as it is down.
   if (!isAlive)
-    return `look at its console, and only if it cannot come back: lockstep reboot decommission ${id}`;
+    return `check its console, and only if it cannot be recovered, run: lockstep reboot decommission ${id}`;
   const isBack = phase.kind === 'overdue' && phase.step === 'verifying' && unfit === undefined;
-  return isBack ? 'it is back, and its checks must stay green' : repair;
+  return isBack ? 'it is back up, but its checks must keep passing for the soak period' : repair;
 }
 
 function quarantineOf(host: HostView): HostProblem | undefined {
@@ -177,11 +182,12 @@ function refusalsOf(host: HostView, now: number): HostProblem[] {
     };
   };
   const machines = refusedMachines(host);
-  if (machines.length === 0) return [refusal(refusedAt, 'another machine was refused')];
+  if (machines.length === 0)
+    return [refusal(refusedAt, 'another machine with the same ID was rejected')];
   const clones = machines
     .filter((machine) => isAlive && isLivingClone(machine, now))
     .map(({ at: since, clone, bootId }): HostProblem => {
-      const why = `the machine ${clone?.name} (boot ${bootId}) has the same id, so nothing reboots or counts it`;
+      const why = `machine ${clone?.name} (boot ${bootId}) has the same ID, so it is neither rebooted nor counted`;
       const cure = `on that machine, ${cloneAdvice}`;
       return { kind: 'clone', since, why, cure, needsPerson: true };
     });
@@ -190,7 +196,7 @@ function refusalsOf(host: HostView, now: number): HostProblem[] {
     .filter(({ clone }) => clone === undefined || !isAlive)
     .map(({ at, why, bootId }) => {
       const option = machines.length === 1 ? '' : ` --boot-id ${bootId}`;
-      return refusal(at, `another machine (boot ${bootId}) asks to be this host: ${why}`, option);
+      return refusal(at, `another machine (boot ${bootId}) claims to be this host: ${why}`, option);
     });
   return [...clones, ...others];
 }
@@ -198,30 +204,30 @@ function refusalsOf(host: HostView, now: number): HostProblem[] {
 /** A host with a slot is expected to be away, or red, until it is overdue. */
 function absenceOf(host: HostView, phase: Phase): HostProblem | undefined {
   if (host.isAlive) return undefined;
-  const why = 'its agent gives no sign of life';
+  const why = 'its agent is not responding';
   if (isHolding(phase)) return { kind: 'absent', why, needsPerson: false };
-  const cure = `start it, or if it is gone: lockstep reboot decommission ${hostWord(host)}`;
+  const cure = `start the agent, or if the host is gone, run: lockstep reboot decommission ${hostWord(host)}`;
   return { kind: 'absent', why, cure, needsPerson: true };
 }
 
 function healthOf(host: HostView, phase: Phase): HostProblem | undefined {
   const health = decodeHealth(host);
   if (host.isUnproven) {
-    const cure = 'it counts as up when its checks have stayed green';
+    const cure = 'it will count as up once its checks have passed for the soak period';
     return { kind: 'starting', why: whyUnverified(host, health), cure, needsPerson: false };
   }
   if (health.kind !== 'red') return undefined;
   const { cause, since, why } = health;
   const needsPerson = !isHolding(phase) && cause !== 'returning';
   if (cause !== 'check') return { kind: 'red', since, why, needsPerson };
-  return { kind: 'red', since, why: `a check is red: ${why}`, cure: repair, needsPerson };
+  return { kind: 'red', since, why: `a check is failing: ${why}`, cure: repair, needsPerson };
 }
 
 /** A host has no proof at all when it is new, and after an operator has released its slot. */
 function whyUnverified({ isDrained }: HostView, health: Health): string {
   if (isDrained === true) return 'it is still drained';
   return health.kind === 'unproven'
-    ? 'it has just gone into service'
+    ? 'it has just entered service'
     : 'its agent has just connected';
 }
 
@@ -231,14 +237,14 @@ const fleetLockSilenceMs = 60 * 24 * 3_600_000;
 /** Returns why a host may need a reboot without saying so. */
 function blindnessOf(host: HostView, phase: Phase, now: number): HostProblem | undefined {
   if (host.hidesFaults) {
-    const why = 'its agent does not report faults of its sources';
-    return { kind: 'old-agent', why, cure: 'upgrade it to 1.1', needsPerson: true };
+    const why = 'its agent is too old to report failing sources';
+    return { kind: 'old-agent', why, cure: 'upgrade the agent to 1.1 or later', needsPerson: true };
   }
   const { since } = phase;
   if (host.via !== 'fleetlock' || 'request' in phase || now - since <= fleetLockSilenceMs)
     return undefined;
-  const why = 'its FleetLock client has asked for no reboot';
-  const cure = `look at its updater, or if the host is gone, lockstep reboot decommission ${hostWord(host)}`;
+  const why = 'its FleetLock client has not requested a reboot recently';
+  const cure = `check its update service, or if the host is gone, run: lockstep reboot decommission ${hostWord(host)}`;
   return { kind: 'silent', since, why, cure, needsPerson: true };
 }
 
@@ -263,7 +269,7 @@ function delaysOf(phase: Phase, now: number): HostProblem[] {
   if (gaveBack !== undefined)
     problems.push({ kind: 'gave-back', why: gaveBack, needsPerson: !isHolding(phase) });
   if (now - at >= policyDefaults.longWaitMs) {
-    const why = 'it has waited too long for its reboot';
+    const why = 'it has been waiting too long to reboot';
     problems.push({ kind: 'long-wait', since: at, why, needsPerson: true });
   }
   return problems;
@@ -271,6 +277,6 @@ function delaysOf(phase: Phase, now: number): HostProblem[] {
 
 const noChecks: HostProblem = {
   kind: 'no-checks',
-  why: 'it counts as up while its agent runs',
+  why: 'it counts as up whenever its agent is running',
   needsPerson: false,
 };

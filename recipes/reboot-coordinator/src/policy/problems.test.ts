@@ -138,14 +138,14 @@ test('a stop names its hosts by their names, and advises a newer update before r
   });
   const { problems = [], versionBlocks, groups, hosts } = statusOf(fleet, { now });
   const text =
-    'web-1 has failed (no network); hosts take a newer version by themselves; ' +
-    'after any other repair: lockstep reboot resume --os-version v2';
+    'web-1 has failed (no network); a newer version will roll out automatically; ' +
+    'to retry this one, run: lockstep reboot resume --os-version v2';
   assert.deepEqual(problems.map(problemText), [text]);
-  assert.equal(versionBlocks?.[0]?.message, `version v2 is stopped, since ${text}`);
-  assert.equal(hosts[0]?.whyNot?.[0]?.message, `the update to ssl=2 is stopped, since ${text}`);
+  assert.equal(versionBlocks?.[0]?.message, `version v2 is blocked: ${text}`);
+  assert.equal(hosts[0]?.whyNot?.[0]?.message, `the update to ssl=2 is blocked: ${text}`);
   assert.match(
     groups[0]?.problems?.[0]?.why ?? '',
-    /stopped, since web-1 has failed on v2 \(no network\)/,
+    /halted: web-1 has failed on v2 \(no network\)/,
   );
 });
 

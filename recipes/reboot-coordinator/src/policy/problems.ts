@@ -17,10 +17,10 @@ import type { Usage } from './usage.ts';
 
 export interface GroupProblem
   extends Problem<'breaker-open' | 'stands-still' | 'undeclared' | 'unseen-balancer'> {
-  /** The id and the name of the host that has waited longest because of the problem. */
+  /** The ID and name of the host that this problem has delayed the longest. */
   readonly host?: string | undefined;
   readonly name?: string | undefined;
-  /** What holds the hosts back. */
+  /** What is blocking the hosts. */
   readonly block?: BlockKind | undefined;
 }
 
@@ -68,7 +68,7 @@ function undeclaredOf({ name, title, policy, hosts }: FleetGroup): GroupProblem 
     kind: 'undeclared',
     ...(first && { since: first.phase.since, host: first.record.id, name: nameOf(first) }),
     why: `${title} is not declared`,
-    cure: `lockstep reboot groups set ${name} --limit 1`,
+    cure: `to declare it, run: lockstep reboot groups set ${name} --limit 1`,
     needsPerson: true,
   };
 }
@@ -83,13 +83,16 @@ function unseenBalancerOf({ name, policy, hosts }: FleetGroup): GroupProblem | u
   };
   if (policy?.balancers?.length) {
     const old = askedBy(undefined);
-    const cure = 'upgrade that agent, and restart it';
-    return old && problem(`the agent of ${nameOf(old)} cannot read HAProxy's page`, cure);
+    const cure = 'upgrade and restart that agent';
+    return (
+      old && problem(`the agent on ${nameOf(old)} is too old to read HAProxy's stats page`, cure)
+    );
   }
-  const unseen = 'Lockstep cannot see the balancer, so a host may count as up without requests';
+  const unseen =
+    "Lockstep cannot see the load balancer's state, so a host that gets no traffic may still count as up";
   if (askedBy('agent-check') !== undefined) {
     const command = `lockstep reboot groups set ${name} --balancer http://HAPROXY:8404/`;
-    return problem(unseen, `give HAProxy a statistics page, then: ${command}`);
+    return problem(unseen, `enable HAProxy's stats page, then run: ${command}`);
   }
   return askedBy('http') && problem(unseen);
 }
@@ -126,9 +129,10 @@ export function fleetProblems(fleet: Fleet, what: Circumstances): readonly Fleet
 
 function undeliveredProblem({ to, from, since, why, isDropped }: Undelivered): FleetProblem {
   const what = isDropped
-    ? `the webhook at ${to} refuses its messages (${why}), so they are lost`
-    : `${from || 'the sender'} cannot deliver to the webhook at ${to} (${why}), so its messages wait`;
-  const cure = 'repair it, and then try it, or set another: lockstep reboot fleet set --notify URL';
+    ? `the webhook at ${to} is rejecting messages (${why}), so they are being dropped`
+    : `${from || 'the sender'} cannot deliver to the webhook at ${to} (${why}), so messages are queued`;
+  const cure =
+    'fix the webhook, then test or replace it with: lockstep reboot fleet set --notify URL';
   return { kind: 'undelivered', since, why: what, cure, needsPerson: true };
 }
 

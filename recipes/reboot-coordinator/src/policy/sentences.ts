@@ -20,10 +20,10 @@ export function hostWord({ id, name }: Pick<HostRecord, 'id' | 'name'>): string 
 /** `has failed on 6.1.0-32`. Packages have a name such as `nginx=1.22`. */
 export function failedText(version: string | undefined, verb: 'has' | 'have' = 'has'): string {
   if (version === undefined) return `${verb} failed`;
-  return `${verb} failed ${version.includes('=') ? 'with the update to' : 'on'} ${version}`;
+  return `${verb} failed ${version.includes('=') ? 'on the update to' : 'on'} ${version}`;
 }
 
-/** `db-1 has failed on 6.1.0-32`, or `db-1 and db-2 fail their checks`, for hosts that count as down. */
+/** `db-1 has failed on 6.1.0-32`, or `db-1 and db-2 are failing their checks`, for hosts that count as down. */
 export function downSentence(hosts: readonly FleetHost[]): string {
   const alike = new Map<string, { readonly several: string; readonly names: string[] }>();
   for (const host of [...hosts].sort((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1))) {
@@ -40,19 +40,17 @@ function whyDown(host: FleetHost): readonly [one: string, several: string] {
   const be = (what: string) => [`is ${what}`, `are ${what}`] as const;
   if (phase.kind === 'overdue') {
     const { version } = phase.failure;
-    return be(`not back in time${version === undefined ? '' : ` from the update to ${version}`}`);
+    return be(`overdue${version === undefined ? '' : ` after the update to ${version}`}`);
   }
   if ('failure' in phase && isHolding(phase))
     return [failedText(phase.failure.version), failedText(phase.failure.version, 'have')];
   if (record.via === 'agent' && alive === undefined)
-    return ['gives no sign of life', 'give no sign of life'];
+    return ['is not responding', 'are not responding'];
   if (isUnproven(host)) return ['has only just started', 'have only just started'];
   if (health.kind !== 'red') return be('down');
-  if (health.cause === 'check') return ['fails its checks', 'fail their checks'];
+  if (health.cause === 'check') return ['is failing its checks', 'are failing their checks'];
   return be(
-    health.cause === 'returning'
-      ? 'only just going back into service'
-      : 'not known to get requests',
+    health.cause === 'returning' ? 'still returning to service' : 'not confirmed to be in rotation',
   );
 }
 
@@ -61,12 +59,12 @@ export function loopTexts(host: HostRecord): { readonly why: string; readonly cu
   const { boots = 0, cause = '' } = host.loop ?? {};
   return {
     why: `${boots} ${boots === 1 ? 'reboot' : 'reboots'} for ${cause} did not help`,
-    cure: `find out why, and then: lockstep reboot resume --host ${hostWord(host)}`,
+    cure: `investigate, then run: lockstep reboot resume --host ${hostWord(host)}`,
   };
 }
 
-/** `db-2 and db-3 wait` */
+/** `db-2 and db-3 are waiting` */
 export function waitersText(names: readonly string[]): string {
-  if (names.length === 0) return 'reboots wait';
-  return `${listText([...names].sort())} ${names.length === 1 ? 'waits' : 'wait'}`;
+  if (names.length === 0) return 'reboots are on hold';
+  return `${listText([...names].sort())} ${names.length === 1 ? 'is waiting' : 'are waiting'}`;
 }

@@ -3,11 +3,11 @@ import type { FleetGroup } from './fleet-group.ts';
 import type { Block, BlockKind } from './rules/block.ts';
 import type { Reasons } from './rules/decision.ts';
 
-/** Hosts of a group wait, and none of them can go until somebody acts. */
+/** A group has waiting hosts, and none of them can reboot until an operator intervenes. */
 export interface Standstill {
-  /** When the group last moved, or its first host began to wait. */
+  /** When the group last made progress, or when its first host started waiting. */
   readonly since: number;
-  /** The host that has waited longest, and what blocks it. */
+  /** The host that has waited longest, and what is blocking it. */
   readonly host: string;
   readonly name: string;
   readonly block: Block;

@@ -22,58 +22,64 @@ import { type Standstill, standstillsOf } from './standstill.ts';
 
 /** A host's record with derived fields, for display. */
 export interface HostStatus extends HostView {
-  /** The position in the queue of the group, starting at 1. */
+  /** The host's position in its group's queue, starting at 1. */
   readonly position?: number | undefined;
-  /** Set for a waiting host: why it has no slot. Never empty. */
+  /** For a waiting host, why it has no slot. Never empty. */
   readonly whyNot?: readonly Block[] | undefined;
-  /** What is wrong with the host, the most urgent first. Missing in a status up to 1.2. */
+  /** The host's problems, most urgent first. Added in 1.3. */
   readonly problems?: readonly HostProblem[] | undefined;
 }
 
 export interface GroupStatus {
   readonly name: string;
-  /** Without passwords. Undefined if hosts name the group but no operator has declared it. */
+  /**
+   * The policy, with passwords removed. Undefined if hosts use the group but no operator has
+   * declared it.
+   */
   readonly policy?: GroupPolicy | undefined;
   readonly slots: number;
-  /** The number of slots in use, including those used up by failed, overdue and disconnected hosts. */
+  /**
+   * The number of slots in use, including those counted for failed, overdue and disconnected hosts.
+   */
   readonly taken: number;
   readonly hosts: number;
   readonly waiting: number;
   readonly isBreakerOpen: boolean;
   readonly paused?: Order | undefined;
   /**
-   * Whether reboots may begin now, by the windows of the group and the fleet; undefined if the group is not declared.
+   * Whether the group and fleet windows allow reboots to start now; undefined if the group is not
+   * declared.
    */
   readonly opening?: Opening | undefined;
   /** The time zone in which to display `opening`. */
   readonly timeZone: string;
   readonly blocks: readonly Block[];
-  /** Why the limit counts as 1, and the command that confirms it. */
+  /** Why the limit is being treated as 1, with the command that confirms it. */
   readonly heldBack?: string | undefined;
   readonly standstill?: Standstill | undefined;
-  /** What is wrong with the group, the most urgent first. Missing in a status up to 1.2. */
+  /** The group's problems, most urgent first. Added in 1.3. */
   readonly problems?: readonly GroupProblem[] | undefined;
 }
 
 export interface StoppedVersion extends Stop {
   readonly version: string;
-  /** An operator's pause of the version, which ends with the stop. */
+  /** An operator's pause of the version. Unblocking the version also lifts the pause. */
   readonly paused?: Order | undefined;
 }
 
-/** The status of a fleet at one revision and time. */
+/** A snapshot of a fleet's status at a given revision and time. */
 export interface FleetStatus {
   readonly at: number;
   readonly policy: FleetPolicy;
   readonly paused?: Order | undefined;
   readonly blocks: readonly Block[];
-  /** Why hosts may not reboot into some versions. Missing in a status of 0.1.0. */
+  /** Why certain versions are paused or blocked. Absent in 0.1.0. */
   readonly versionBlocks?: readonly Block[] | undefined;
-  /** The versions that failures have stopped. Missing in a status before 1.2. */
+  /** The versions blocked by failures. Added in 1.2. */
   readonly stoppedVersions?: readonly StoppedVersion[] | undefined;
-  /** Faults of the processes that could coordinate the reboots, such as a wrong clock. */
+  /** Problems with the coordinator candidates, such as clock skew. */
   readonly warnings?: readonly string[] | undefined;
-  /** What is wrong with the fleet as a whole. Missing in a status up to 1.2. */
+  /** Problems that affect the whole fleet. Added in 1.3. */
   readonly problems?: readonly FleetProblem[] | undefined;
   readonly groups: readonly GroupStatus[];
   /** Sorted by group. Within a group: hosts with a slot, then waiting hosts in queue order, then the others. */
@@ -139,7 +145,7 @@ function groupStatus(fleet: Fleet, group: FleetGroup, what: Circumstances): Grou
 function heldBackText({ name, usage }: FleetGroup, { limit }: GroupPolicy): string {
   const count = showLimit(limit);
   const hosts = `${usage.agents} ${usage.agents === 1 ? 'host' : 'hosts'}${usage.agents < usage.hosts ? ' with an agent' : ''}`;
-  return `the limit ${count} counts as 1, because the group has only ${hosts}; to confirm it: lockstep reboot groups set ${name} --yes`;
+  return `the limit of ${count} is treated as 1 because the group has only ${hosts}; to confirm it, run: lockstep reboot groups set ${name} --yes`;
 }
 
 function hostStatus(group: FleetGroup, host: FleetHost, reasons: Reasons, now: number): HostStatus {

@@ -10,7 +10,7 @@ import { failedText, listText } from './sentences.ts';
  */
 export function stopReason(fleet: FleetState, { reason, failures }: Stop, about?: string): string {
   // Stops before 1.2 have only their reason.
-  if (failures === undefined || failures.length === 0) return `hosts have failed (${reason})`;
+  if (failures === undefined || failures.length === 0) return `hosts failed (${reason})`;
   const sentence = ({ host: id, version, reason: why }: FailureRecord): string => {
     const host = fleet.hosts.get(id);
     return `${host ? nameOf(host) : id} ${failedText(version === about ? undefined : version)} (${why})`;
@@ -24,12 +24,12 @@ export function stopReason(fleet: FleetState, { reason, failures }: Stop, about?
  */
 export function stopCure(version: string): string {
   const resume = `lockstep reboot resume --os-version ${versionWord(version)}`;
-  return `hosts take a newer version by themselves; after any other repair: ${resume}`;
+  return `a newer version will roll out automatically; to retry this one, run: ${resume}`;
 }
 
 /** A resumed group boots the same version again, unless that is stopped or paused. */
 export function groupCure(fleet: FleetState, group: string, { failures = [] }: Stop): string {
-  const resume = `repair the hosts, and then: lockstep reboot resume --group ${group}`;
+  const resume = `fix the hosts, then run: lockstep reboot resume --group ${group}`;
   const isFree = (version: string): boolean =>
     !version.includes('=') &&
     !fleet.blockedVersions.has(version) &&
@@ -37,5 +37,5 @@ export function groupCure(fleet: FleetState, group: string, { failures = [] }: S
   const { version } =
     failures.find((one) => one.version !== undefined && isFree(one.version)) ?? {};
   if (version === undefined) return resume;
-  return `if the update is at fault: lockstep reboot pause --os-version ${versionWord(version)}; ${resume}`;
+  return `if the update is the cause, run: lockstep reboot pause --os-version ${versionWord(version)}; ${resume}`;
 }

@@ -1,6 +1,9 @@
 import { DeniedError, LockstepError, UnauthenticatedError } from '@lockstep/client';
 
-/** Thrown when an agent must not run for its host: another machine uses the same id, or the host was decommissioned. */
+/**
+ * Thrown when an agent must not run on its host, because another machine has the same ID or the
+ * host was decommissioned.
+ */
 export class HostRefusedError extends LockstepError {
   override readonly name = 'HostRefusedError';
   constructor(message: string) {
@@ -14,13 +17,13 @@ export class HostRefusedError extends LockstepError {
  */
 export function troubleText(
   error: Error,
-  rights = 'to read and write all keys that begin with the name of the fleet ("reboot")',
+  rights = 'read and write access to all keys that start with the fleet name ("reboot")',
 ): string {
   const { message } = error;
   if (error instanceof UnauthenticatedError) {
     return error.code === 'auth_failed'
-      ? `${message}: start this process again with another user or password`
-      : `${message}: the store requires a login, start this process again with a user`;
+      ? `${message}; restart this process with valid credentials`
+      : `${message}; the store requires authentication, so restart this process with credentials`;
   }
   // The error names the key, which differs with each attempt; logs drop only equal sentences.
   return error instanceof DeniedError ? `permission denied: the user needs ${rights}` : message;

@@ -34,9 +34,9 @@ export class FleetClock {
 
   /** Why windows cannot be evaluated; undefined if the clocks of the members and this machine agree. */
   get fault(): string | undefined {
-    if (this.#offset === undefined) return 'the time of the members has not been read yet';
+    if (this.#offset === undefined) return "the cluster's time has not been read yet";
     const { error } = this;
-    return error && `the clock of this machine is ${error}; synchronize both clocks`;
+    return error && `this machine's clock is ${error}; synchronize the clocks`;
   }
 
   /** The error of this machine's clock: `7200 s ahead of the store's`; undefined if it is small or not known. */

@@ -36,7 +36,10 @@ export interface StepOptions extends CallOptions {
 }
 
 export interface PoliciesOptions extends CallOptions {
-  /** Called for each group whose policy cannot be read. No host reboots while there is one. */
+  /**
+   * Called for each group with an unreadable policy. No host reboots until all policies are
+   * readable.
+   */
   readonly onUnreadable?: ((group: string, why: string) => void) | undefined;
 }
 

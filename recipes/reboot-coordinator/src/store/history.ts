@@ -14,11 +14,14 @@ import type { HistoryEntry } from '../policy/records/records.ts';
 import { readEntry } from '../policy/records/stored-records.ts';
 
 export interface HistoryOptions extends CallOptions {
-  /** The maximum number of rows; the newest are returned. Default 100. */
+  /** The maximum number of entries to return, counting back from the newest. Default 100. */
   readonly limit?: number | undefined;
-  /** The id or the name of a host. */
+  /** A host's ID or name. */
   readonly host?: string | undefined;
-  /** The id of the host if `host` is a name: rows of orders have no names. */
+  /**
+   * The host's ID, if `host` is a name. Needed because entries for operator actions contain only
+   * the ID.
+   */
   readonly hostId?: string | undefined;
   readonly group?: string | undefined;
 }

@@ -12,6 +12,6 @@ test('memberFaultOf does not take one member for all that advertise its address'
   member.memberAddresses = [member.address, member.address, member.address];
   assert.match(
     (await memberFaultOf(client)) ?? '',
-    /^the member m2 cannot be checked, because another member answers at its client address/,
+    /^member m2 cannot be checked because another member responds at its client address/,
   );
 });

@@ -32,22 +32,22 @@ export async function memberFaultOf(
         if (health !== undefined)
           return { name, applied: health.appliedIndex, fault: health.fault };
         if (clientAddress === '')
-          return { fault: `the member ${name} has reported no client address` };
+          return { fault: `member ${name} has not reported a client address` };
         try {
           const status = await new Maintenance(client).status(clientAddress, {
             timeoutMs: answerMsMax,
             ...call,
           });
           if (status.header.memberId !== memberId) {
-            const fault = `the member ${name} cannot be checked, because another member answers at its client address ${clientAddress}; set an --advertise of its own for each member`;
+            const fault = `member ${name} cannot be checked because another member responds at its client address ${clientAddress}; give each member a unique --advertise address`;
             return { fault };
           }
-          const fault = status.leaderId === null ? `the member ${name} has no leader` : undefined;
+          const fault = status.leaderId === null ? `member ${name} has no leader` : undefined;
           return { name, applied: status.appliedIndex, fault };
         } catch (error) {
           call.signal?.throwIfAborted();
-          const advice = `start it, or if it is gone, lockstep member remove ${name}`;
-          return { fault: `the member ${name} does not answer (${messageOf(error)}): ${advice}` };
+          const advice = `start it, or if it is gone, run: lockstep member remove ${name}`;
+          return { fault: `member ${name} is not responding (${messageOf(error)}); ${advice}` };
         }
       }),
     );
@@ -55,10 +55,10 @@ export async function memberFaultOf(
     if (fault !== undefined) return fault;
     const newest = Math.max(...found.map(({ applied = 0 }) => applied));
     const behind = found.find(({ applied = 0 }) => newest - applied > entriesBehindMax);
-    return behind === undefined ? undefined : `the member ${behind.name} is behind the others`;
+    return behind === undefined ? undefined : `member ${behind.name} is lagging behind the others`;
   } catch (error) {
     call.signal?.throwIfAborted();
-    return `the members do not answer (${messageOf(error)})`;
+    return `the cluster is not responding (${messageOf(error)})`;
   }
 }
 

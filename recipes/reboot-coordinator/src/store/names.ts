@@ -13,5 +13,5 @@ export function checkedGroup(group: string): string {
 export function checkedId(id: string): string {
   // `encodeURIComponent` throws for a lone surrogate.
   if (id.trim() !== '' && id.length <= 256 && !/\p{Surrogate}/u.test(id)) return id;
-  throw invalid(`invalid host id ${JSON.stringify(id)}; use 1 to 256 characters`);
+  throw invalid(`invalid host ID ${JSON.stringify(id)}; use 1 to 256 characters`);
 }

@@ -25,7 +25,7 @@ export async function readWebhooks(
     return { urls: checkedWebhooks(JSON.parse(kv.value)), revision: kv.modRevision };
   } catch {
     throw invalid(
-      `${keys.webhooks} is no list of URLs; set them again, or run: lockstep reboot fleet set --no-notify`,
+      `${keys.webhooks} is not a list of URLs; set the webhooks again, or run: lockstep reboot fleet set --no-notify`,
     );
   }
 }
@@ -69,17 +69,17 @@ export function webhookUrl(text: string): URL {
     url = new URL(text);
   } catch {
     throw invalid(
-      `${JSON.stringify(text)} is not a URL; write one such as https://hooks.example/reboots`,
+      `${JSON.stringify(text)} is not a valid URL; expected something like https://hooks.example/reboots`,
     );
   }
   if (url.protocol !== 'http:' && url.protocol !== 'https:') {
     throw invalid(
-      `the URL of a webhook must begin with http: or https:, not ${url.protocol} (${url.host})`,
+      `a webhook URL must start with http: or https:, not ${url.protocol} (${url.host})`,
     );
   }
   if (url.username !== '' || url.password !== '') {
     throw invalid(
-      'the URL of a webhook must not contain a user and password; put the secret into the path or query',
+      'a webhook URL must not contain a username or password; put the secret in the path or query string',
     );
   }
   return url;

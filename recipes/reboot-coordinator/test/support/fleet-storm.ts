@@ -21,8 +21,8 @@ export interface StormReport {
 const refusals = [
   'belongs to another machine',
   'its hardware is different',
-  'it was running before the reboot',
-  'another live machine uses the id',
+  'it was already running before the reboot',
+  'another running machine has ID',
   'was decommissioned',
 ];
 /** Situations that many seeds must reach, in addition to the faults. */

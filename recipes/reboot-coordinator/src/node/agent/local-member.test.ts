@@ -24,6 +24,6 @@ test('a host that the store cannot do without gets a warning instead', async () 
     found.map(({ name }) => name),
     [undefined, undefined],
   );
-  assert.match(found[0]?.warning ?? '', /member m1, and the store has 2 voters/);
-  assert.match(found[1]?.warning ?? '', /2 of the 3 voters/);
+  assert.match(found[0]?.warning ?? '', /member m1, and the cluster has only 2 voters/);
+  assert.match(found[1]?.warning ?? '', /2 of the cluster's 3 voters/);
 });

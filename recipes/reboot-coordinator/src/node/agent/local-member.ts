@@ -25,7 +25,8 @@ export async function findLocalMember(client: Client, signal: AbortSignal): Prom
   } catch (error) {
     if (!(error instanceof DeniedError)) throw error;
     return {
-      warning: 'this user may not list the members of the store: use --member NAME or --no-member',
+      warning:
+        'this user is not allowed to list the cluster members; use --member NAME or --no-member',
     };
   }
 }
@@ -42,10 +43,10 @@ export async function localMemberOf(voters: readonly Voter[]): Promise<LocalMemb
   if (fault === undefined && others.length === 0) return { name };
   const what =
     others.length === 0
-      ? `the store's member ${name}, and ${fault}`
-      : `${others.length + 1} of the ${voters.length} voters of the store`;
+      ? `cluster member ${name}, and ${fault}`
+      : `${others.length + 1} of the cluster's ${voters.length} voters`;
   return {
-    warning: `this host runs ${what}; it reboots all the same (--no-member ends this warning)`,
+    warning: `this host runs ${what}; it will reboot anyway (use --no-member to silence this warning)`,
   };
 }
 

@@ -57,10 +57,18 @@ export async function* previewAgent(
   });
   const [bootId, version] = [await host.bootId(), await host.version()];
   const { credential, runningPid } = await StateDirectory.inspect(options.stateDirectory);
-  yield finding('dry run', true, 'nothing is written, drained or rebooted, no slot is held');
+  yield finding(
+    'dry run',
+    true,
+    'nothing will be written, drained or rebooted, and no slot will be taken',
+  );
   yield finding('host', { id, name, group }, `${name} (id ${id}), group ${group}`);
   if (runningPid !== undefined) {
-    yield finding('running', runningPid, `an agent runs here already, process ${runningPid}`);
+    yield finding(
+      'running',
+      runningPid,
+      `an agent is already running on this host (PID ${runningPid})`,
+    );
   }
   const { env = process.env, root = '/' } = options.host;
   const context = { root, env, signal: never };
@@ -71,30 +79,30 @@ export async function* previewAgent(
   yield finding('sources', needs, ...sources.map(({ line }) => line));
   const need = await host.needsReboot(never);
   const target = need.needed === 'yes' ? need.target : undefined;
-  const then = target === undefined ? '' : `, and then runs ${target}`;
+  const then = target === undefined ? '' : `, and would boot into ${target}`;
   const outdated = need.needed === 'no' && need.outdated ? [`not patched: ${need.outdated}`] : [];
   yield finding('needed', need, `${need.needed}${then}`, ...outdated);
   const [next, obstacle] = [await host.nextVersion(never), await host.obstacle(never)];
   yield* machineFindings(next, obstacle);
   const isLast = await host.isLast(never);
   if (options.host.lastCommand !== undefined) {
-    yield finding('last', isLast, isLast ? 'it reboots after the others of its group' : 'no');
+    yield finding('last', isLast, isLast ? 'it reboots after the rest of its group' : 'no');
   }
-  if (member !== undefined) yield finding('member', member, `it runs the store's member ${member}`);
+  if (member !== undefined) yield finding('member', member, `it runs cluster member ${member}`);
   if ((options.host.readyChecks ?? options.host.serves) !== undefined) {
     const ready = await host.isReady(never);
-    yield finding('ready', ready, ready.isGreen ? 'green' : `red: ${ready.why}`);
+    yield finding('ready', ready, ready.isGreen ? 'passing' : `failing: ${ready.why}`);
   }
   yield* hookFindings(options.host);
   const { install, trialBoot } = options.host;
   if (install !== undefined)
-    yield finding('install', install, `would look for updates each hour, with ${install}`);
+    yield finding('install', install, `would check for updates every hour using ${install}`);
   if (trialBoot === true) {
     const why = await whyNoTrials(context);
     yield finding(
       'trial',
       why ?? true,
-      why ? `not possible, because ${why}` : 'a new kernel would boot on trial',
+      why ? `not possible because ${why}` : 'a new kernel would get a trial boot',
     );
   }
   const rivals = await findRivals({ ...context, installs: install !== undefined });
@@ -123,10 +131,10 @@ function* machineFindings(
   obstacle: Obstacle | undefined,
 ): Generator<Finding, void> {
   const unknown =
-    next.targetFault ?? 'set --target-command, or no pause of a version stops this host';
+    next.targetFault ?? 'set --target-command, or pausing a version will not affect this host';
   yield finding('next', next, next.target ?? `unknown: ${unknown}`);
   if (obstacle !== undefined)
-    yield finding('obstacle', obstacle, `no reboot for now: ${obstacle.why}`);
+    yield finding('obstacle', obstacle, `reboot postponed: ${obstacle.why}`);
 }
 
 function finding(name: string, value: unknown, ...lines: readonly string[]): Finding {
@@ -156,8 +164,8 @@ async function* hookFindings(host: LinuxHostOptions): AsyncGenerator<Finding, vo
   if (host.serves !== undefined) {
     const ports = [agentCheckOf(host)?.port, host.healthPort].filter((port) => port !== undefined);
     const answers =
-      ports.length === 0 ? '' : `answer balancers on port ${ports.join(' and ')}, and `;
-    const waits = `drain the connections to port ${servedAddress(host.serves).port}`;
+      ports.length === 0 ? '' : `respond to load balancers on port ${ports.join(' and ')} and `;
+    const waits = `drain connections to port ${servedAddress(host.serves).port}`;
     yield finding('serves', host.serves, `would ${answers}${waits}`);
   }
   for (const [name, line] of hooks) {
@@ -177,7 +185,7 @@ async function runText(line: string, { env }: LinuxHostOptions): Promise<string>
   const { code } = await runProgram(['sh', '-c', script, program], { env, timeoutMs: sourceMsMax });
   return code === 0
     ? `would run ${line}`
-    : `would run ${line}, and fail: there is no program "${program}"`;
+    : `would run ${line}, which would fail: program "${program}" not found`;
 }
 
 /** @returns why the checks are red. */
@@ -200,9 +208,10 @@ async function* policyFindings(
   const hasChecks =
     extra.length + (options.checks ?? []).length > 0 || options.serves !== undefined;
   const services = await host.services(never);
-  const ofChecks = checks.isGreen ? (hasChecks ? ['green'] : []) : [`red: ${checks.why}`];
+  const ofChecks = checks.isGreen ? (hasChecks ? ['passing'] : []) : [`failing: ${checks.why}`];
   const lines = [...ofChecks, ...servicesLines(services)];
-  const none = 'no checks: nothing notices if an update breaks this host; add one with --check';
+  const none =
+    'no checks, so a broken update on this host would go unnoticed; add one with --check';
   yield finding('checks', { ...checks, services }, ...(lines.length === 0 ? [none] : lines));
   return checks.isGreen ? undefined : checks.why;
 }
@@ -219,25 +228,26 @@ async function balancerFinding(
   return finding(
     'balancer',
     found,
-    found.isGreen ? 'HAProxy sends requests to this host' : found.why,
+    found.isGreen ? 'this host is in rotation in HAProxy' : found.why,
   );
 }
 
 function servicesLines(services: Services): string[] {
-  if ('fault' in services) return [`cannot tell which services run: ${services.fault}`];
+  if ('fault' in services)
+    return [`cannot determine which services are running: ${services.fault}`];
   if (services.names.length === 0) return [];
-  return [`after a reboot, these services must run again: ${services.names.join(', ')}`];
+  return [`these services must be running again after a reboot: ${services.names.join(', ')}`];
 }
 
 function slotFinding(status: HostStatus, isNeeded: boolean): Finding {
   const { whyNot = [], position, grant, state } = status;
   if (grant !== undefined) {
-    return finding('slot', { grant, state }, `it has the slot ${grant.id}, and is ${state}`);
+    return finding('slot', { grant, state }, `it holds slot ${grant.id} and is ${state}`);
   }
   const when = isNeeded ? 'it ' : 'if it needed a reboot, it ';
   const isNext = whyNot.every(({ kind }) => kind === 'next');
   const lines = isNext
-    ? [`${when}would be granted one at once`]
+    ? [`${when}would get a slot immediately`]
     : [`${when}would wait:`, ...whyNot.map(({ message }) => message)];
   return finding('slot', { position, whyNot }, ...lines);
 }

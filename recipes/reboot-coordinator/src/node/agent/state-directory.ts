@@ -30,7 +30,7 @@ export class StateDirectory {
       await mkdir(directory, { recursive: true, mode: 0o700 });
     } catch (error) {
       throw new Error(
-        `cannot use the state directory ${directory} (${(error as Error).message}): run as root, or use another directory with --state-dir`,
+        `cannot use state directory ${directory} (${(error as Error).message}); run as root, or choose another directory with --state-dir`,
       );
     }
     const claim = await lockDirectory(directory);
@@ -93,7 +93,7 @@ async function lockDirectory(directory: string): Promise<Server | undefined> {
   }).catch(async (error: NodeJS.ErrnoException) => {
     if (error.code !== 'EADDRINUSE') throw error;
     throw new Error(
-      `another agent already runs on this host, from ${directory} (process ${await pidIn(directory)}); stop it first`,
+      `another agent is already running on this host with state directory ${directory} (PID ${await pidIn(directory)}); stop it first`,
     );
   });
   server.unref();
@@ -125,12 +125,12 @@ async function readSecret(directory: string): Promise<string | undefined> {
     text = await readFile(path, 'utf8');
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    throw new Error(`cannot read the secret of this host: ${(error as Error).message}`);
+    throw new Error(`cannot read this host's secret: ${(error as Error).message}`);
   }
   const secret = text.trim();
   if (!/^[0-9a-f]{64}$/.test(secret)) {
     throw new Error(
-      `${path} is damaged: expected 64 hexadecimal digits. Restore the file; or remove it and run "lockstep reboot decommission HOST" for this host, which then registers as a new machine`,
+      `${path} is corrupt: expected 64 hexadecimal digits. Restore the file, or delete it and run "lockstep reboot decommission HOST" so that this host registers as a new machine`,
     );
   }
   const { mode } = await stat(path);

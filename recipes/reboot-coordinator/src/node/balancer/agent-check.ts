@@ -7,14 +7,14 @@ import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { plainAddress } from './connections.ts';
 
 export interface AgentCheckOptions {
-  /** Default: all addresses of the host. */
+  /** Defaults to all interfaces. */
   readonly host?: string | undefined;
   readonly port: number;
-  /** Whether the first answers say that the host takes no requests. */
+  /** Whether to report the host as drained initially. */
   readonly isDrained?: boolean | undefined;
-  /** Called with the address of a balancer that begins to ask. */
+  /** Called with a load balancer's address when it starts probing. */
   readonly onBalancer?: ((address: string) => void) | undefined;
-  /** Returns a time in milliseconds. Default: a monotonic clock. */
+  /** Returns the current time in milliseconds. Defaults to a monotonic clock. */
   readonly now?: (() => number) | undefined;
 }
 
@@ -47,7 +47,11 @@ export class AgentCheck {
     this.#isDrained = options.isDrained ?? false;
   }
 
-  /** Answers until the signal aborts. @returns the port. @throws Error if the address cannot be used. */
+  /**
+   * Responds to agent checks until the signal aborts.
+   * @returns the port.
+   * @throws Error if it cannot listen on the address.
+   */
   async listen(signal: AbortSignal): Promise<number> {
     const { host, port } = this.#options;
     const server = createServer((socket) => this.#answer(socket));
@@ -59,7 +63,7 @@ export class AgentCheck {
     return (server.address() as AddressInfo).port;
   }
 
-  /** Sets what balancers are told from now on. */
+  /** Sets the state reported to load balancers. */
   setDrained(isDrained: boolean): void {
     if (isDrained === this.#isDrained) return;
     this.#isDrained = isDrained;
@@ -67,17 +71,17 @@ export class AgentCheck {
       this.#probeSources.set(address, { ...source, isInformed: false });
   }
 
-  /** The addresses of the balancers that have asked lately. */
+  /** The addresses of the load balancers that have probed recently. */
   get balancers(): string[] {
     return this.#lately().map(([address]) => address);
   }
 
-  /** The addresses at which these balancers know this host. */
+  /** The addresses that those load balancers use to reach this host. */
   get ownAddresses(): string[] {
     return [...new Set(this.#lately().map(([, { at }]) => at))];
   }
 
-  /** The addresses of the balancers that have got the present answer. */
+  /** The addresses of the load balancers that have received the current state. */
   get informed(): string[] {
     return this.#lately().flatMap(([address, { isInformed }]) => (isInformed ? [address] : []));
   }

@@ -27,7 +27,7 @@ export async function connectionsTo(
   proc = '/proc',
 ): Promise<Connection[]> {
   const all = await socketsOf(join(proc, 'self')).catch((error: Error) => {
-    throw new Error(`cannot list the connections: ${error.message}`, { cause: error });
+    throw new Error(`cannot list connections: ${error.message}`, { cause: error });
   });
   return open(all.filter(({ port }) => ports.includes(port)));
 }

@@ -31,7 +31,9 @@ export async function awaitWork(
   };
   await onWait({ what: workText(open), ms: withinMs });
   if (!(await until(isIdle, { time, withinMs, signal })) && !signal.aborted)
-    log(`after ${durationText(withinMs)}, the drain no longer waits for ${workText(open)}`);
+    log(
+      `the drain timed out after ${durationText(withinMs)} waiting for ${workText(open)}; continuing anyway`,
+    );
   return new Set(open.map(({ id }) => id).filter((id) => first.has(id)));
 }
 
@@ -46,10 +48,12 @@ export async function whyInUse(
     return others.length === 0;
   };
   if (await until(isIdle, { time, withinMs: passingMs, signal })) return undefined;
-  return signal.aborted ? 'aborted' : `the host is in use after the drain: ${workText(others)}`;
+  return signal.aborted
+    ? 'aborted'
+    : `the host is still in use after the drain: ${workText(others)}`;
 }
 
-/** `2 requests at web/web-1, 1 connection to port 8080 from 10.0.0.1` */
+/** `2 requests to web/web-1, 1 connection to port 8080 from 10.0.0.1` */
 function workText(all: readonly Work[]): string {
   const counts = new Map<string, number>();
   for (const { what } of all) counts.set(what, (counts.get(what) ?? 0) + 1);

@@ -41,9 +41,9 @@ test('a drain waits for the slowest balancer', async () => {
 
 test('a host that no balancer asks is not drained, and needs no balancer to undrain', async () => {
   const { guesses } = hostWith({});
-  assert.match(await guesses.whyUndrainable(), /no balancer has asked on port 2382/);
+  assert.match(await guesses.whyUndrainable(), /no agent checks received on port 2382/);
   assert.deepEqual(await guesses.rotation(), { isGreen: true });
-  assert.match(await guesses.awaitDrain(signal, onWait), /no balancer has asked on port 2382/);
+  assert.match(await guesses.awaitDrain(signal, onWait), /no agent checks received on port 2382/);
   assert.equal(await guesses.awaitReturn(signal), undefined);
 });
 
@@ -65,7 +65,7 @@ test('a host stays out of rotation after a restart, once its balancers have had 
 
 test('after its reboot, a host is undrained only when a balancer has heard it', async () => {
   const { world, guesses } = hostWith({}, { isDrained: true });
-  assert.match(await guesses.awaitReturn(signal), /no balancer has asked/);
+  assert.match(await guesses.awaitReturn(signal), /no agent checks received/);
   world.hearsAt = { a: 0 };
   assert.equal(await guesses.awaitReturn(signal), undefined);
 });
@@ -82,7 +82,7 @@ test('one connection, which HAProxy keeps to an idle server, does not count as t
 
 test('a host that had requests before its reboot is undrained only when it gets one again', async () => {
   const { world, guesses } = hostWith({ a: 0 }, { isDrained: true, notes: ['had-requests'] });
-  assert.match(await guesses.awaitReturn(signal), /HAProxy has this server down/);
+  assert.match(await guesses.awaitReturn(signal), /HAProxy marks this server as down/);
   world.connections.push([world.time.ms + 9_000, world.time.ms + 9_100]);
   assert.equal(await guesses.awaitReturn(signal), undefined);
 });
@@ -93,7 +93,7 @@ test('the same holds after an installation', async () => {
   await guesses.noteTraffic(signal);
   await guesses.awaitDrain(signal, onWait);
   guesses.prepareInstallation();
-  assert.match(await guesses.awaitReturn(signal), /HAProxy has this server down/);
+  assert.match(await guesses.awaitReturn(signal), /HAProxy marks this server as down/);
 });
 
 test('the port is checked at each address by which a balancer knows the host', async () => {

@@ -84,8 +84,8 @@ export class Guesses implements Balancer {
     if (time.now() >= this.#startedAt + askedWithinMs)
       this.#hasHadBalancer ||= notes.has(this.#askedNote);
     return this.#hasHadBalancer
-      ? `no balancer has asked on port ${port} for ${durationText(askedWithinMs)}: HAProxy is away, or no longer uses this server`
-      : `no balancer has asked on port ${port}: give HAProxy "agent-check agent-port ${port}", and open that port`;
+      ? `no agent checks received on port ${port} for ${durationText(askedWithinMs)}; HAProxy is down or no longer uses this server`
+      : `no agent checks received on port ${port}; add "agent-check agent-port ${port}" to the HAProxy configuration and open that port`;
   }
 
   /** Call it before the drain of a serving host. */
@@ -101,7 +101,7 @@ export class Guesses implements Balancer {
   }
 
   async awaitDrain(signal: AbortSignal, onWait: OnWait): Promise<string | undefined> {
-    await onWait({ what: 'HAProxy to hear of the drain', ms: askedWithinMs + 2 * settleMs });
+    await onWait({ what: 'HAProxy to notice the drain', ms: askedWithinMs + 2 * settleMs });
     const why = await this.#untilInformed(signal);
     this.#mayBeKnown ||= why === undefined || signal.aborted;
     if (why === undefined) await this.#options.time.pause(settleMs, signal);
@@ -114,7 +114,7 @@ export class Guesses implements Balancer {
     if (why !== undefined) return why;
     // HAProxy also asks a server whose health check fails, for example behind a firewall.
     if (this.#awaitsRequest && !(await this.#sees(1, askedWithinMs, signal)))
-      return `no balancer sends requests to port ${this.#options.port} as before the drain: see why HAProxy has this server down`;
+      return `traffic to port ${this.#options.port} has not resumed since the drain; check why HAProxy marks this server as down`;
     this.#awaitsRequest = false;
     this.#mayBeKnown = false;
     return undefined;

@@ -93,17 +93,17 @@ export class Haproxy implements Balancer {
     const { drainMethod } = this.#options;
     if (view.kind !== 'seen') return view.why;
     if (drainMethod.by === 'nothing')
-      return 'nothing takes this host out of HAProxy: give it --serves';
+      return 'the agent has no way to take this host out of rotation in HAProxy; start it with --serves';
     if (drainMethod.by !== 'agent-check') return undefined;
     const deaf = view.rows.find(({ agent }) => agent === '');
     if (deaf !== undefined) {
       const line = `agent-check agent-port ${drainMethod.port}`;
-      return `HAProxy at ${deaf.at} does not ask the agent about ${rowName(deaf)}: give that server "${line}"`;
+      return `HAProxy at ${deaf.at} has no agent check for ${rowName(deaf)}; add "${line}" to that server`;
     }
     const cut = view.rows.find(({ agent }) => agentFailures.includes(agent));
     return (
       cut &&
-      `HAProxy at ${cut.at} cannot reach the agent (${cut.agent}): open port ${drainMethod.port}`
+      `HAProxy at ${cut.at} cannot reach the agent (${cut.agent}); open port ${drainMethod.port}`
     );
   }
 
@@ -125,14 +125,14 @@ export class Haproxy implements Balancer {
       return inUse().length === 0;
     };
     if (!(await isDecided())) {
-      await onWait({ what: 'HAProxy to hear of the drain', ms: hearsWithinMs });
+      await onWait({ what: 'HAProxy to notice the drain', ms: hearsWithinMs });
       await until(isDecided, { time, withinMs: hearsWithinMs, signal });
     }
     if (view !== undefined && view.kind !== 'seen') return view.why;
     if (inUse().length === 0) return undefined;
     const advice =
-      drainMethod.by === 'agent-check' ? '' : '; to drain by agent-check, add --agent-check';
-    return `HAProxy still sends requests to ${namesText(inUse().map(rowName))}${advice}`;
+      drainMethod.by === 'agent-check' ? '' : '; to drain via agent checks, add --agent-check';
+    return `HAProxy is still sending requests to ${namesText(inUse().map(rowName))}${advice}`;
   }
 
   /** Never fails, because {@link rotation} keeps the host from counting as up. */
@@ -154,11 +154,11 @@ export class Haproxy implements Balancer {
       const open = numbered(
         this.#generationOf(key, row),
         row.requests,
-        `requests at ${rowName(row)}`,
+        `requests to ${rowName(row)}`,
       );
       if (stateOfRow(row) !== 'serving') return open;
       // A reload forgets the drain for a moment. This work never counts as endless.
-      const what = `servers that HAProxy uses again (${rowName(row)})`;
+      const what = `servers back in rotation in HAProxy (${rowName(row)})`;
       return [...open, { id: `${key} ${this.#options.time.now()}`, what }];
     });
     // After a reload, the old process finishes its requests, which no page shows.
@@ -225,8 +225,10 @@ function viewOf(readings: readonly (Reading & { readonly page: string })[], own:
     if (found.length === 0) {
       const hasAddresses = reading.rows.some(({ address }) => address !== undefined);
       const advice =
-        hasAddresses || reading.rows.length === 0 ? 'add it' : 'add "stats show-legends"';
-      const why = `${shownPage(reading.page)} has no server with the address or the name of ${own.name}: ${advice}`;
+        hasAddresses || reading.rows.length === 0
+          ? 'add it to the HAProxy configuration'
+          : 'add "stats show-legends" to the HAProxy configuration';
+      const why = `${shownPage(reading.page)} lists no server matching the address or name of ${own.name}; ${advice}`;
       return { kind: 'unlisted', why };
     }
     const at = new URL(reading.page).host;
@@ -252,7 +254,7 @@ function unless(bad: readonly OwnRow[]): CheckResult {
   const [first] = bad;
   if (first === undefined) return { isGreen: true };
   const texts = bad.filter(({ at }) => at === first.at).map(rowText);
-  return { isGreen: false, why: `HAProxy at ${first.at} has ${namesText(texts)}` };
+  return { isGreen: false, why: `HAProxy at ${first.at} shows ${namesText(texts)}` };
 }
 
 /** HAProxy only counts. So if three requests were open and one is, that is the first. */

@@ -121,20 +121,23 @@ export class HealthPort implements Balancer {
       const isReturning = time.now() < this.#startedAt + this.#silenceMs;
       return { isGreen: false, why: unasked, isReturning };
     }
-    const why = `its balancers get ${durationText(delayMs)} to send requests (--balancer-delay)`;
+    const why = `waiting ${durationText(delayMs)} for the load balancers to resume sending traffic (--balancer-delay)`;
     return { isGreen: false, why, isReturning: true };
   }
 
   async whyUndrainable(): Promise<string | undefined> {
     if (this.#recentAnswer() !== undefined) return undefined;
     const { port } = this.#options;
-    return `no balancer asks on port ${port}: point the health check of the balancer at that port, and open it`;
+    return `no health checks received on port ${port}; open that port and point the load balancer's health check at it`;
   }
 
   async awaitDrain(signal: AbortSignal, onWait: OnWait): Promise<string | undefined> {
     const { time, delayMs } = this.#options;
     const withinMs = this.#silenceMs + delayMs;
-    await onWait({ what: 'the balancers to stop their requests (--balancer-delay)', ms: withinMs });
+    await onWait({
+      what: 'the load balancers to stop sending traffic (--balancer-delay)',
+      ms: withinMs,
+    });
     const isDecided = (): boolean => this.#isSettledOn(503) || this.#recentAnswer() === undefined;
     // After a restart of the agent, nobody has asked yet.
     await until(() => this.#recentAnswer() !== undefined, {

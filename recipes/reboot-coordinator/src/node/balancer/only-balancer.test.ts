@@ -35,7 +35,7 @@ for (const [what, groups, servers, isOnly] of [
       },
     };
     const why = await whyOnlyBalancer(groups, network, t.signal);
-    assert.equal(/interrupts the site.*lockstep reboot now/.test(why), isOnly);
+    assert.equal(/take the site down.*lockstep reboot now/.test(why), isOnly);
   });
 }
 
@@ -47,7 +47,10 @@ test('a resolver that fails permits no reboot, unless another page runs elsewher
     read: () => assert.fail('no page is known to run here'),
   };
   const why = (...pages) => whyOnlyBalancer([pages], network, t.signal);
-  assert.match(await why(page('lb')), /cannot tell whether the only HAProxy .*: .*EAI_AGAIN lb;/);
+  assert.match(
+    await why(page('lb')),
+    /cannot determine whether it runs the only HAProxy: .*EAI_AGAIN lb;/,
+  );
   assert.equal(await why(page('lb'), page(other)), undefined);
 });
 
@@ -61,7 +64,7 @@ test(
     const network = { addresses: () => [own], resolve: async () => [], isListening };
     assert.match(
       await whyOnlyBalancer(pages, network, t.signal),
-      /cannot tell .* lb is unknown; .*reboot now HOST$/,
+      /cannot determine .* cannot resolve lb; .*reboot now HOST$/,
     );
     await once(server.close(), 'close');
     assert.equal(await whyOnlyBalancer(pages, network, t.signal), undefined);

@@ -4,7 +4,7 @@ import { isLoopback } from './connections.ts';
 import type { HaproxyOptions } from './haproxy.ts';
 import { hostOfPage, portOfPage } from './statistics-page.ts';
 
-const advice = 'choose the time with lockstep reboot now HOST';
+const advice = 'at a convenient time, run: lockstep reboot now HOST';
 
 export interface Network extends Pick<HaproxyOptions, 'read'> {
   /** Returns the addresses of this host. */
@@ -40,7 +40,7 @@ export async function whyOnlyBalancer(
     const found = await resolve(name);
     if (found.length > 0) return found.every(isHere);
     // The name may belong to another network, or have been deleted by mistake.
-    if (await isListening(portOfPage(page))) throw new Error(`the name ${name} is unknown`);
+    if (await isListening(portOfPage(page))) throw new Error(`cannot resolve ${name}`);
     return false;
   };
   for (const pages of groups) {
@@ -49,7 +49,7 @@ export async function whyOnlyBalancer(
     if (places.some((place) => place.status === 'fulfilled' && !place.value)) continue;
     const doubt = places.find((place) => place.status === 'rejected');
     if (doubt !== undefined)
-      return `it needs a reboot, but cannot tell whether the only HAProxy runs on it: ${(doubt.reason as Error).message}; ${advice}`;
+      return `it needs a reboot, but cannot determine whether it runs the only HAProxy: ${(doubt.reason as Error).message}; ${advice}`;
     for (const page of valid) {
       const reading = await read(page, signal);
       // A page may refuse its own host. Without `stats show-legends`, any server may be another host.
@@ -57,7 +57,7 @@ export async function whyOnlyBalancer(
         reading.kind === 'unreadable' ||
         reading.rows.some(({ address }) => address === undefined || !isHere(address.host))
       )
-        return `it needs a reboot, which interrupts the site, because HAProxy at ${new URL(page).host} runs on it: ${advice}`;
+        return `it needs a reboot, which will take the site down because it runs the HAProxy at ${new URL(page).host}; ${advice}`;
     }
   }
   return undefined;

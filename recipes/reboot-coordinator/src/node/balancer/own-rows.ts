@@ -72,5 +72,5 @@ export function rowName({ backend, name }: ServerRow): string {
 export function rowText(row: ServerRow): string {
   const [word = ''] = row.status.split(/[ (]/);
   if (word === 'DOWN') return `${rowName(row)} DOWN${row.check === '' ? '' : ` (${row.check})`}`;
-  return `${rowName(row)} ${word === 'UP' || word === 'no' ? 'at the weight 0' : `in ${word}`}`;
+  return `${rowName(row)} ${word === 'UP' || word === 'no' ? 'with weight 0' : `in ${word}`}`;
 }

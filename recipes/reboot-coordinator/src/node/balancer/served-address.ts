@@ -7,7 +7,7 @@ export function servedAddress(text: string): { readonly host: string; readonly p
   if (check?.kind === 'tcp') return check;
   if (check === undefined)
     throw new PolicyError(
-      `"${text}" is not a URL such as http://127.0.0.1:8080/health, or tcp:HOST:PORT`,
+      `"${text}" must be a URL such as http://127.0.0.1:8080/health, or tcp:HOST:PORT`,
     );
   const { hostname, port, protocol } = new URL(text);
   return { host: hostname, port: Number(port || (protocol === 'https:' ? 443 : 80)) };

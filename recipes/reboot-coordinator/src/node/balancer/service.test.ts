@@ -93,7 +93,7 @@ for (const [how, start] of Object.entries({ 'a page': hostWithPage, 'a command':
     test('fails if a download has begun meanwhile, and outlasts the deadline', async () => {
       const { world, service } = start();
       world.requests.push(always, [minuteMs, 20 * minuteMs]);
-      assert.match((await service.drain(signal, onWait)).why, /^the host is in use .*: 1 /);
+      assert.match((await service.drain(signal, onWait)).why, /^the host is still in use .*: 1 /);
     });
 
     test('is followed by no reboot during a later download, but during a short request', async () => {
@@ -122,7 +122,7 @@ describe('a host behind a statistics page', () => {
     [{ status: 'UP' }, 'up'],
     [{ status: 'UP 1/3' }, 'up'],
     [{ status: 'no check' }, 'up'],
-    [{ status: 'UP', weight: 0 }, 'left out', 'web/a at the weight 0'],
+    [{ status: 'UP', weight: 0 }, 'left out', 'web/a with weight 0'],
     [{ status: 'MAINT' }, 'left out', 'web/a in MAINT'],
     [{ status: 'MAINT(via)' }, 'left out', 'web/a in MAINT'],
     [{ status: 'DRAIN (agent)' }, 'left out', 'web/a in DRAIN'],
@@ -135,13 +135,17 @@ describe('a host behind a statistics page', () => {
       const { world, service } = hostWithPage();
       world.row = row;
       const { why } = await service.rotation(signal, true);
-      assert.equal(why, text && `HAProxy at 10.0.0.1:8404 has ${text}`);
+      assert.equal(why, text && `HAProxy at 10.0.0.1:8404 shows ${text}`);
       assert.equal((await service.check(context)).isGreen, expected !== 'red');
     });
   }
 
   for (const [what, change, why] of [
-    ['has no row', { row: { address: { host: '10.0.1.2', port: 8080 } } }, /no server with the/],
+    [
+      'has no row',
+      { row: { address: { host: '10.0.1.2', port: 8080 } } },
+      /no server matching the/,
+    ],
     ['shows no addresses', { row: { address: undefined } }, /stats show-legends/],
     ['does not answer', { isAway: true }, /cannot read/],
   ]) {
@@ -170,10 +174,10 @@ describe('a host behind a statistics page', () => {
     const { world, service, row } = hostWithPage();
     const api = { ...row(), backend: 'api', address: { host: '10.0.1.1', port: 9000 } };
     world.otherRows = [{ ...api, status: 'MAINT', agent: '' }];
-    assert.match((await service.rotation(signal, true)).why, /has api\/a in MAINT$/);
-    assert.match((await service.obstacle(signal)).why, /does not ask the agent about api\/a/);
+    assert.match((await service.rotation(signal, true)).why, /shows api\/a in MAINT$/);
+    assert.match((await service.obstacle(signal)).why, /has no agent check for api\/a/);
     world.otherRows = [api];
-    assert.match((await service.drain(signal, onWait)).why, /still sends requests to api\/a$/);
+    assert.match((await service.drain(signal, onWait)).why, /is still sending requests to api\/a$/);
   });
 
   test('is the last server of a backend, unless it has always been alone', async () => {
@@ -285,7 +289,7 @@ describe('a host behind a statistics page', () => {
     const { world, service } = hostWithPage();
     await service.drain(signal, onWait);
     world.row = { weight: 1 };
-    assert.match((await service.obstacle(signal)).why, /1 server that HAProxy uses again/);
+    assert.match((await service.obstacle(signal)).why, /1 server back in rotation in HAProxy/);
   });
 
   test('ends its drain when the page stays away, and serves again', async () => {
@@ -359,7 +363,7 @@ describe('a host with a health port', () => {
     await pass(180);
     const draining = service.drain(signal, onWait);
     world.isAway = true;
-    assert.match((await draining).why, /no balancer asks on port 8081/);
+    assert.match((await draining).why, /no health checks received on port 8081/);
     await service.undrain(signal);
     assert.equal((await service.obstacle(signal))?.cause, 'no-balancer');
     assert.equal((await service.rotation(signal, true)).isReturning, false);

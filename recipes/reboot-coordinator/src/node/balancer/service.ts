@@ -109,7 +109,7 @@ export class Service {
   #onBalancer(address: string): void {
     if (this.#pages !== undefined) return;
     void this.#guesses?.noteBalancer();
-    this.#options.log(`the balancer ${address} asks this host`);
+    this.#options.log(`receiving health checks from load balancer ${address}`);
     this.#options.onChange();
   }
 

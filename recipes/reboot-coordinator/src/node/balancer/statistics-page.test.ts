@@ -18,8 +18,8 @@ test('the servers are read by the names of the columns, also behind a quoted com
 });
 
 test('another page, or a part of the page, is refused', () => {
-  assert.throws(() => serversIn('<html>'), /not the statistics page/);
-  assert.throws(() => serversIn(csv.slice(0, -9)), /cut off/);
+  assert.throws(() => serversIn('<html>'), /not an HAProxy stats page/);
+  assert.throws(() => serversIn(csv.slice(0, -9)), /truncated/);
 });
 
 test('a password is sent as HAProxy expects it, and stands in no message', async (t) => {
@@ -33,9 +33,6 @@ test('a password is sent as HAProxy expects it, and stands in no message', async
   const read = await readPage(page('a%2Fb@c%'), t.signal);
   assert.deepEqual([read.from, read.rows.length], ['127.0.0.1', 1]);
   const { why } = await readPage(page('se@cret'), t.signal);
-  assert.match(
-    why,
-    /^cannot read http:\/\/ann:\*\*\*@127\.0\.0\.1:\d+\/haproxy\?stats: it answers 401/,
-  );
-  assert.throws(() => pageUrl('ann:secret@10.0.0.1'), /^[^@]*is not the URL/);
+  assert.match(why, /^cannot read http:\/\/ann:\*\*\*@127\.0\.0\.1:\d+\/haproxy\?stats: HTTP 401/);
+  assert.throws(() => pageUrl('ann:secret@10.0.0.1'), /^[^@]*is not a valid stats page URL/);
 });

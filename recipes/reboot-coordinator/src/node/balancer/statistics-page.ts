@@ -42,7 +42,7 @@ export function pageUrl(text: string): URL {
   // The text may have a password in a place where nothing would hide it.
   const what = text.includes('@') ? 'it' : `"${oneLine(text, 200)}"`;
   throw new PolicyError(
-    `${what} is not the URL of a statistics page, such as http://10.0.0.1:8404/; in a password, write / as %2F`,
+    `${what} is not a valid stats page URL, such as http://10.0.0.1:8404/; escape any / in a password as %2F`,
   );
 }
 
@@ -69,7 +69,7 @@ export async function readPage(page: string, signal: AbortSignal): Promise<Readi
     return { kind: 'read', from, rows: serversIn(await textOf(response, mebibytesMax)) };
   } catch (error) {
     const why = limited.signal.aborted
-      ? `no answer within ${answerMsMax / 1_000} s`
+      ? `no response within ${answerMsMax / 1_000} s`
       : reasonOf(error);
     return { kind: 'unreadable', why: `cannot read ${shownPage(page)}: ${oneLine(why, 200)}` };
   } finally {
@@ -80,8 +80,8 @@ export async function readPage(page: string, signal: AbortSignal): Promise<Readi
 
 function statusText(status: number | undefined): string {
   const advice =
-    status === 401 ? ': put the login into the URL, as in http://NAME:PASSWORD@HOST' : '';
-  return `it answers ${status}${advice}`;
+    status === 401 ? '; include the credentials in the URL, as in http://NAME:PASSWORD@HOST' : '';
+  return `HTTP ${status}${advice}`;
 }
 
 function loginOf({ username, password }: URL): Record<string, string> {
@@ -98,9 +98,8 @@ function csvUrl({ origin, pathname, search }: URL): URL {
 
 /** @throws Error if the text is not the whole page. */
 export function serversIn(csv: string): ServerRow[] {
-  if (!csv.startsWith('# pxname,svname,'))
-    throw new Error('it is not the statistics page of HAProxy');
-  if (!csv.endsWith('\n')) throw new Error('the page is cut off');
+  if (!csv.startsWith('# pxname,svname,')) throw new Error('not an HAProxy stats page');
+  if (!csv.endsWith('\n')) throw new Error('the page is truncated');
   const [head = '', ...lines] = csv.slice(2).trimEnd().split('\n');
   const columns = new Map(head.split(',').map((name, at) => [name, at]));
   return lines.flatMap((line): ServerRow[] => {

@@ -54,7 +54,7 @@ test('an alerts check is green while no alert fires that counts', async (t) => {
 test('an alerts check is red if the response is not one of Prometheus', async (t) => {
   for (const body of ['<html>', 'null', '{"status":"success"}', '{"data":{"alerts":5}}']) {
     const url = `${await startAlerts(t, body)}/prometheus`;
-    assert.equal(await result(url), 'the response is not one of Prometheus', body);
+    assert.equal(await result(url), 'the response is not from Prometheus', body);
   }
   const many = listed(...Array.from({ length: 9 }, (_, at) => alert(`A${at}`)));
   const url = `${await startAlerts(t, many)}/prometheus`;
@@ -69,8 +69,8 @@ test('an alerts check with an invalid parameter is refused', () => {
     );
   refused('alerts:http://p:9090?only=', /only= is empty/);
   refused('alerts:prometheus:9090', /needs a full URL/);
-  refused('alerts:http://p:9090?ignore=(', /ignore is not a regular expression/);
-  refused('alerts:http://p:9090?only=(&only=Slow', /only is not a regular expression/);
+  refused('alerts:http://p:9090?ignore=(', /ignore is not a valid regular expression/);
+  refused('alerts:http://p:9090?only=(&only=Slow', /only is not a valid regular expression/);
   refused('alerts:http://p:9090?except=x', /unknown parameter except; use only= or ignore=/);
 });
 
@@ -81,7 +81,7 @@ test('an alerts check cannot tell if the list may lack some alerts', async (t) =
 
 test('an alerts check names Alertmanager, whose list has another format', async (t) => {
   const url = await startAlerts(t, JSON.stringify({ status: 'success', data: [] }));
-  assert.match(await result(`${url}/prometheus`), /Alertmanager; use the address of Prometheus/);
+  assert.match(await result(`${url}/prometheus`), /Alertmanager; use the Prometheus address/);
 });
 
 test('a filter means what was typed, and still what it means in a URL', async (t) => {

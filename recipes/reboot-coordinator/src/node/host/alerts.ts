@@ -53,14 +53,14 @@ function namesIn(text: string, url: URL, parameter: string): Names | undefined {
   const values = url.searchParams.getAll(parameter);
   if (values.length === 0) return undefined;
   if (parameter === 'only' && values.every((value) => value === '')) {
-    throw new PolicyError(`"${text}": only= is empty, so no alert would count`);
+    throw new PolicyError(`"${text}": only= is empty, so no alert would match`);
   }
   const query = `${url.search}${url.hash}`.replaceAll('+', '%2B');
   const typed = new URLSearchParams(query).getAll(parameter);
   const patterns = values.flatMap((value, at) => {
     const meanings = [value, typed[at] ?? value].flatMap(patternIfValid);
     if (meanings.length > 0) return meanings;
-    throw new PolicyError(`"${text}": ${parameter} is not a regular expression`);
+    throw new PolicyError(`"${text}": ${parameter} is not a valid regular expression`);
   });
   return { test: (name) => patterns.some((pattern) => pattern.test(name)) };
 }
@@ -108,8 +108,8 @@ async function resultOfList(
   const { data, warnings } = answerIn<{ alerts?: readonly ListedAlert[] }>(text);
   if (!Array.isArray(data?.alerts)) {
     return Array.isArray(data)
-      ? red('the response is one of Alertmanager; use the address of Prometheus')
-      : red('the response is not one of Prometheus');
+      ? red('this looks like Alertmanager; use the Prometheus address instead')
+      : red('the response is not from Prometheus');
   }
   const firing = data.alerts
     .filter(({ state }: ListedAlert) => state === 'firing')

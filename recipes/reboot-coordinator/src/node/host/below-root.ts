@@ -24,7 +24,7 @@ export async function belowRoot(root: string, path: string): Promise<string> {
       found = next;
       continue;
     }
-    if (++links > linksMax) throw new Error('too many levels of links');
+    if (++links > linksMax) throw new Error('too many levels of symbolic links');
     if (isAbsolute(target)) found = '/';
     left.unshift(...target.split('/'));
   }

@@ -74,7 +74,7 @@ test('a unit check is green when systemctl reports the unit as active', async (t
 test('a unit check is red when the host has no systemctl', async (t) => {
   const env = new FakeRoot(t).bareEnv;
   const why = await whyRed(check(['unit:nginx'], { env }));
-  assert.equal(why, 'unit:nginx: cannot tell: there is no program "systemctl"');
+  assert.equal(why, 'unit:nginx: cannot tell: program "systemctl" not found');
 });
 
 test('an HTTP check is green only for status 2xx, and does not follow redirects', async (t) => {

@@ -36,11 +36,11 @@ export const checkForms = [
   'https://<url>',
   'tcp:<host>:<port>',
   'alerts:http://<prometheus>:9090',
-  'command:<line of the shell>',
-  'key:<key of the store>',
+  'command:<shell command>',
+  'key:<key>',
 ] as const;
 
-/** Checks whether a key exists in the store. `{id}` in the key is replaced by the id of the host. */
+/** Checks whether a key exists in the store. `{id}` in the key is replaced with the host ID. */
 export type KeyCheck = (key: string, signal: AbortSignal) => Promise<CheckResult>;
 
 export interface CheckContext {
@@ -82,14 +82,14 @@ export function parseCheck(text: string): Check {
       return { kind, text, filter: parseAlertFilter(text, new URL(checkedUrl(value))) };
     case 'command':
       if (value.trim() !== '') return { kind, text, line: value.trim() };
-      throw new PolicyError('the check "command:" needs a command after the colon');
+      throw new PolicyError('a "command:" check needs a command after the colon');
     case 'key':
       if (value !== '') return { kind, text, key: value };
       throw new PolicyError(
-        'the check "key:" needs a key of the store after the colon, such as key:apps/web/{id}',
+        'a "key:" check needs a key after the colon, such as key:apps/web/{id}',
       );
     default:
-      throw new PolicyError(`"${text}" is not a check; use one of ${checkForms.join(', ')}`);
+      throw new PolicyError(`"${text}" is not a valid check; use one of ${checkForms.join(', ')}`);
   }
 }
 
@@ -134,7 +134,7 @@ function resultOf(check: Check, context: CheckContext): Promise<CheckResult> {
     case 'key': {
       const { keyCheck } = context;
       if (keyCheck === undefined)
-        return Promise.resolve(cannotTell('this agent has no store to run key: checks'));
+        return Promise.resolve(cannotTell('this agent has no store connection for key: checks'));
       return withTimeout(context, (signal) => keyCheck(check.key, signal).catch(notAsked));
     }
   }
@@ -151,7 +151,7 @@ export function parseStoredCheck(text: string, runsCommands: boolean): Check {
   if (check.kind !== 'command') return check;
   if (runsCommands) return { ...check, isStored: true };
   throw new PolicyError(
-    `"${oneLine(text, 200)}" was not run, because the agent has --no-store-commands: remove it from the policy`,
+    `"${oneLine(text, 200)}" was not run because the agent uses --no-store-commands; remove it from the policy`,
   );
 }
 
@@ -236,7 +236,7 @@ function checkedUrl(text: string): string {
   }
   if (url.username !== '' || url.password !== '') {
     throw new PolicyError(
-      `the check of ${url.host} has a password in its URL, which is shown in status and logs; use "command:curl ..." instead`,
+      `the check URL for ${url.host} contains a password, which would appear in status output and logs; use "command:curl ..." instead`,
     );
   }
   return url.href;
@@ -250,7 +250,7 @@ function checkedAddress(text: string, value: string): Address {
   );
 }
 
-/** Returns the function that runs `key:` checks. `{id}` in the key is replaced by the id of the host. */
+/** Returns a function that runs `key:` checks. `{id}` in the key is replaced with the host ID. */
 export function storeKeyCheck(client: Client, id: string): KeyCheck {
   return async (key, signal) => {
     const kv = await client.get(key.replaceAll('{id}', id), { signal });

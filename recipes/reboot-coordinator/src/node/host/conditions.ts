@@ -11,11 +11,14 @@ export function parseCondition(text: string): Check {
   const check = parseCheck(text);
   if (check.kind !== 'unit' && !text.includes('{id}')) return check;
   throw new PolicyError(
-    `"${text}" is about one host, but the coordinator checks a condition before it selects a host: use --check`,
+    `"${text}" is specific to one host, but conditions are evaluated before a host is chosen; use --check instead`,
   );
 }
 
-/** Returns the option `checkConditions` of a coordinator. Commands run on its host, without its login. */
+/**
+ * Creates a coordinator's `checkConditions` option. Commands run on the coordinator's host, without
+ * its credentials.
+ */
 export function conditionCheck(
   client: Client,
   env: NodeJS.ProcessEnv,

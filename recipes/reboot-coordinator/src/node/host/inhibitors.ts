@@ -16,14 +16,14 @@ export async function whyInhibited(context: SystemContext): Promise<string | und
   const listed = await ask(['systemd-inhibit', '--list'], context);
   if ('fault' in listed) {
     if (!(await canHaveInhibitors(context))) return undefined;
-    return `cannot tell whether an inhibitor lock forbids the reboot (${listed.fault}): start systemd-logind.service, or set --reboot-command`;
+    return `cannot check for inhibitor locks (${listed.fault}); start systemd-logind.service or set --reboot-command`;
   }
   const inhibitors = [...paragraphsIn(listed.value), ...rowsIn(listed.value)];
   // Since systemd 257, `block-weak` is the mode that `block` was before.
   const found = inhibitors.find(
     ({ what, mode }) => /\bshutdown\b/.test(what) && /^block/.test(mode),
   );
-  return found && `an inhibitor lock forbids the reboot: ${oneLine(found.text, 200)}`;
+  return found && `an inhibitor lock is blocking the reboot: ${oneLine(found.text, 200)}`;
 }
 
 /** Programs take the locks over D-Bus, which a minimal system may lack. */

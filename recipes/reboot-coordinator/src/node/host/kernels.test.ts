@@ -132,10 +132,10 @@ test('a host on an older kernel says why no reboot brings the newest', async (t)
   const outdated = async () => Object(await host().needsReboot(signal)).outdated;
   assert.match(
     await outdated(),
-    /runs the kernel 6.1.0-9-amd64, although 6.1.0-11.* no source asks/,
+    /running kernel 6.1.0-9-amd64 although 6.1.0-11.* no source reports/,
   );
   root.write('boot/grub/grub.cfg', grubConfig('1>4'));
-  assert.match(await outdated(), /its boot loader is set to start 6.1.0-9-amd64/);
+  assert.match(await outdated(), /its boot loader defaults to 6.1.0-9-amd64/);
   root.write('run/reboot-required');
   assert.deepEqual(await host().needsReboot(signal), {
     needed: 'yes',

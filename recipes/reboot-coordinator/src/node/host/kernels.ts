@@ -37,8 +37,8 @@ export async function readKernels(root: string): Promise<Kernels | undefined> {
 /** Returns why the host does not run its newest kernel, and what to do; undefined if it does. */
 export function olderKernelText({ running, newest, next }: Kernels): string | undefined {
   if (compareKernels(running, newest) >= 0) return undefined;
-  const fact = `it runs the kernel ${running}, although ${newest} is installed`;
+  const fact = `it is running kernel ${running} although ${newest} is installed`;
   return compareKernels(next, running) > 0
-    ? `${fact}, and no source asks for a reboot: lockstep reboot now HOST`
-    : `${fact}, because its boot loader is set to start ${next}: change that setting, or remove ${newest}`;
+    ? `${fact}, and no source reports that a reboot is needed; to reboot it, run: lockstep reboot now HOST`
+    : `${fact}, because its boot loader defaults to ${next}; change the default or remove ${newest}`;
 }

@@ -155,7 +155,10 @@ test('reboot runs systemctl unless an inhibitor lock forbids it', async (t) => {
   );
   const result = await hostOn(root).host.reboot(facts, signal);
   const why = 'rsync 0 root 9 rsync shutdown:sleep nightly backup block';
-  assert.deepEqual(result, { isDone: false, why: `an inhibitor lock forbids the reboot: ${why}` });
+  assert.deepEqual(result, {
+    isDone: false,
+    why: `an inhibitor lock is blocking the reboot: ${why}`,
+  });
   assert.deepEqual(await hostOn(root).host.drain(facts, signal), result);
   assert.deepEqual(root.callsOf('systemctl'), ['reboot']);
 });
@@ -184,7 +187,7 @@ test('drain warns logged-in users, and waits until they have left or the grace t
   const { host, lines } = hostOn(root, { drainCommand, userGraceMs: 100 });
   assert.deepEqual(await host.drain(facts, signal), done);
   assert.match(root.callsOf('wall').join(), /will reboot for an update in 100 ms/);
-  assert.match(lines.join('\n'), /warned: alice pts\/0/);
+  assert.match(lines.join('\n'), /warned logged-in users: alice pts\/0/);
   root.read('drained');
   root.program('who', 'exit 0');
   assert.deepEqual(await hostOn(root, { userGraceMs: 3_600_000 }).host.drain(facts, signal), done);
@@ -213,7 +216,7 @@ esac`,
   loginctl(...others, session(17, 'alice', 'TTY=\nClass=user\nState=online'));
   const { host, lines } = hostOn(root, { userGraceMs: 100 });
   assert.deepEqual(await host.drain(facts, signal), done);
-  assert.deepEqual(lines, ['logged-in users were warned: alice']);
+  assert.deepEqual(lines, ['warned logged-in users: alice']);
   assert.match(root.callsOf('loginctl')[1] ?? '', /^show-session .* 4 17$/);
   loginctl(...others);
   assert.deepEqual(await hostOn(root, { userGraceMs: 3_600_000 }).host.drain(facts, signal), done);
@@ -276,7 +279,7 @@ test('machine returns the slot and the boot of the last reboot command, but not 
   assert.equal(await lastReboot(), undefined);
   const { host, lines } = hostOn(root, { ...options, stateDirectory: `${root.path}/missing` });
   assert.deepEqual(await host.reboot(facts, signal), done);
-  assert.match(lines[0] ?? '', /cannot write the last reboot to .*ENOENT/);
+  assert.match(lines[0] ?? '', /cannot record the last reboot in .*ENOENT/);
 });
 
 test('check runs each check of the host and the group once', async (t) => {
@@ -293,7 +296,7 @@ test('check runs each check of the host and the group once', async (t) => {
 test('check is red when the group has an unknown check, and still runs the others', async (t) => {
   const { host } = hostOn(new FakeRoot(t));
   const result = await host.check(['ping:a', 'command:exit 2'], signal);
-  assert.match(result.isGreen ? '' : result.why, /"ping:a" is not a check.*; command:exit 2/);
+  assert.match(result.isGreen ? '' : result.why, /"ping:a" is not a valid check.*; command:exit 2/);
   assert.equal((await host.check(['ping:a'], signal)).isGreen, false);
 });
 
@@ -313,7 +316,7 @@ test('rivals examines files below the root', async (t) => {
 });
 
 test('the constructor throws when an option is invalid', () => {
-  assert.throws(() => new LinuxHost({ checks: ['ping:a'] }), /is not a check/);
+  assert.throws(() => new LinuxHost({ checks: ['ping:a'] }), /is not a valid check/);
   assert.throws(() => new LinuxHost({ drainCommand: ' ' }), /drainCommand is empty/);
   for (const ms of [0, -1, Number.NaN, 2 ** 31, Number.POSITIVE_INFINITY]) {
     assert.throws(
@@ -331,7 +334,7 @@ test('a host that refuses commands of the store runs its own, and is red for tho
   const result = await host.check([`command:: >${stored}`], signal);
   assert.match(
     result.isGreen ? '' : result.why,
-    /was not run, because the agent has --no-store-commands/,
+    /was not run because the agent uses --no-store-commands/,
   );
   assert.deepEqual([existsSync(own), existsSync(stored)], [true, false]);
 });

@@ -71,70 +71,105 @@ import {
 import { awaitUsers, loggedIn } from './users.ts';
 import { watchFiles } from './watch-files.ts';
 
-/** Options of a {@link LinuxHost}. Commands are run by `sh`. Times are in milliseconds, at most 24 days. */
+/**
+ * Options for a {@link LinuxHost}. Commands are run with `sh`. Durations are in milliseconds, up to
+ * 24 days.
+ */
 export interface LinuxHostOptions {
-  /** Detect whether a reboot is needed. Default: see `autoSources`. */
+  /** The sources that detect whether a reboot is needed. See `autoSources` for the default. */
   readonly sources?: readonly Source[] | undefined;
-  /** The timeout of sources and version commands. Default 2 min. */
+  /** The timeout for sources and version commands. Default 2 min. */
   readonly sourceTimeoutMs?: number | undefined;
-  /** A command that prints the running version in the first line. Default: the kernel release. */
+  /**
+   * A command that prints the running version on its first line. By default, the kernel release is
+   * used.
+   */
   readonly versionCommand?: string | undefined;
   /**
-   * A command whose first line is the version that the host will run after the reboot. Default, unless there is a
-   * `versionCommand`: the kernel that the boot loader will start.
+   * A command that prints, on its first line, the version that the host will run after a reboot.
+   * Unless `versionCommand` is set, the default is the kernel that the boot loader will start.
    */
   readonly targetCommand?: string | undefined;
-  /** Installs updates inside the slot: `apt`, or `command:LINE`. Needs a `stateDirectory`. */
+  /**
+   * How to install updates while holding a slot: `apt` or `command:LINE`. Requires
+   * `stateDirectory`.
+   */
   readonly install?: string | undefined;
-  /** Whether a new kernel boots on trial. Call `switchTrialsOn` before the agent runs. */
+  /** Whether new kernels get a trial boot. Call `switchTrialsOn` before running the agent. */
   readonly trialBoot?: boolean | undefined;
-  /** A command that exits with 0 while the other hosts of the group must reboot before this one. */
+  /**
+   * A command that exits with 0 as long as the other hosts in the group must reboot before this
+   * one.
+   */
   readonly lastCommand?: string | undefined;
   /**
-   * The URL of the host's service: a check, and a ready check. The drain waits for its requests.
-   * Balancers learn of the drain through {@link LinuxHost.answerBalancers}.
+   * The health check URL of the host's service, used as both a check and a readiness check. The
+   * drain waits for the service's requests to finish, and load balancers learn of it through
+   * {@link LinuxHost.answerBalancers}.
    */
   readonly serves?: string | undefined;
-  /** Where HAProxy asks. Default, unless there is a `drainCommand` or a `healthPort`: the port 2382 of all addresses. */
+  /**
+   * The address for HAProxy's agent checks. Defaults to port 2382 on all interfaces, unless
+   * `drainCommand` or `healthPort` is set.
+   */
   readonly agentCheck?: { readonly host?: string | undefined; readonly port: number } | undefined;
-  /** Where balancers ask by HTTP. The answer is 200 while `serves` passes and the host is not drained, and 503 otherwise. */
+  /**
+   * The port for HTTP health checks from load balancers. Responds with 200 while `serves` passes
+   * and the host is not drained, and 503 otherwise.
+   */
   readonly healthPort?: number | undefined;
-  /** The time that those balancers need to act on a changed answer. Default 150 s. */
+  /** How long those load balancers take to react to a status change. Default 150 s. */
   readonly balancerDelayMs?: number | undefined;
   readonly drainCommand?: string | undefined;
   readonly undrainCommand?: string | undefined;
-  /** The time after which the drain, undrain and reboot commands get SIGTERM, and a drain gives up on connections. Default 10 min. */
+  /**
+   * The timeout after which the drain, undrain and reboot commands receive SIGTERM and a drain
+   * stops waiting for connections. Default 10 min.
+   */
   readonly hookTimeoutMs?: number | undefined;
-  /** The time from SIGTERM to SIGKILL. Default 5 s. */
+  /** The grace period between SIGTERM and SIGKILL. Default 5 s. */
   readonly hookGraceMs?: number | undefined;
-  /** Health checks, in the format of `parseCheck`. Beside them, the services that ran before must run again. */
+  /**
+   * Health checks, in `parseCheck` format. In addition, services that were running before the
+   * reboot must be running again.
+   */
   readonly checks?: readonly string[] | undefined;
-  /** Checks that must be green after a boot, before the undrain. */
+  /** Checks that must pass after a boot before the host is undrained. */
   readonly readyChecks?: readonly string[] | undefined;
-  /** Whether `command:` checks of a group are run. Whoever may write the policy chooses them. Default true. */
+  /**
+   * Whether to run the group's `command:` checks, which anyone with write access to the policy
+   * controls. Default true.
+   */
   readonly runsStoreCommands?: boolean | undefined;
-  /** The timeout of each check. Default 10 s. */
+  /** The timeout for each check. Default 10 s. */
   readonly checkTimeoutMs?: number | undefined;
-  /** Runs `key:` checks. Without this function they are red. */
+  /** Runs `key:` checks. Without it, they always fail. */
   readonly keyCheck?: KeyCheck | undefined;
-  /** The command that reboots the host. Default `systemctl reboot`, unless an inhibitor lock forbids it. */
+  /**
+   * The command that reboots the host. Defaults to `systemctl reboot`, respecting inhibitor locks.
+   */
   readonly rebootCommand?: string | undefined;
-  /** The time that logged-in users get before the host is drained, if there is no `rebootCommand`. Default 5 min. */
+  /**
+   * How long logged-in users have to log out before the drain. Ignored if `rebootCommand` is set.
+   * Default 5 min.
+   */
   readonly userGraceMs?: number | undefined;
   /** Logs the drain, undrain and reboot commands instead of running them. */
   readonly dryRun?: boolean | undefined;
-  /** The directory below which system files are read, for tests and containers. Default `/`. */
+  /** The root directory for reading system files, for tests and containers. Default `/`. */
   readonly root?: string | undefined;
-  /** The file with the boot id. Default `/proc/sys/kernel/random/boot_id` below `root`. */
+  /**
+   * The file containing the boot ID. Defaults to `/proc/sys/kernel/random/boot_id` under `root`.
+   */
   readonly bootIdFile?: string | undefined;
-  /** The file with an id of the hardware. Default: see `readHardwareId`. */
+  /** The file containing the hardware ID. See `readHardwareId` for the default. */
   readonly hardwareIdFile?: string | undefined;
   /**
-   * The directory that keeps the last reboot, by which the host is known if its mainboard is replaced meanwhile, and
-   * whether the host is drained. Default: none.
+   * The directory that records whether the host is drained, and its last reboot (which identifies
+   * the host if its motherboard is replaced during that reboot). Default: none.
    */
   readonly stateDirectory?: string | undefined;
-  /** The environment of all commands. Default: the environment of this process. */
+  /** The environment for all commands. Defaults to this process's environment. */
   readonly env?: NodeJS.ProcessEnv | undefined;
   /** Called with each log message. */
   readonly log?: ((line: string) => void) | undefined;
@@ -184,7 +219,7 @@ export class LinuxHost implements Host {
   #isDrained = false;
   #hasBooted = false;
 
-  /** @throws {PolicyError} if a check, a command or a time is invalid. */
+  /** @throws {PolicyError} if a check, command or duration is invalid. */
   constructor(options: LinuxHostOptions = {}) {
     this.#options = options;
     this.#times = checkedTimes(options);
@@ -224,7 +259,7 @@ export class LinuxHost implements Host {
     const { NOTIFY_SOCKET: _, ...env } = withoutLogin(this.#env);
     const folder = resolve(stateDirectory ?? '', 'installation');
     const system = parseSystem(text, env, folder);
-    if (stateDirectory === undefined) throw new PolicyError('install needs a stateDirectory');
+    if (stateDirectory === undefined) throw new PolicyError('install requires stateDirectory');
     const job = new DetachedJob({
       folder,
       bootId: () => this.bootId(),
@@ -243,7 +278,7 @@ export class LinuxHost implements Host {
       port !== undefined &&
       !(serves !== undefined && Number.isInteger(port) && port > 0 && port < 2 ** 16)
     )
-      throw new PolicyError('healthPort needs serves, and must be a port from 1 to 65535');
+      throw new PolicyError('healthPort requires serves and must be a port from 1 to 65535');
     const checkService = (): Promise<CheckResult> =>
       runChecks(this.#checks.slice(0, 1), this.#checkContext(never));
     const delayMs = this.#times.balancerDelayMs;
@@ -261,8 +296,9 @@ export class LinuxHost implements Host {
   }
 
   /**
-   * Answers balancers until the signal aborts. Call it before the agent runs.
-   * @throws Error if the address of `agentCheck` or the `healthPort` cannot be used.
+   * Responds to load balancer health checks until the signal aborts. Call this before running the
+   * agent.
+   * @throws Error if it cannot listen on `agentCheck` or `healthPort`.
    */
   async answerBalancers(signal: AbortSignal): Promise<void> {
     await this.#service.healthPort?.listen(signal);
@@ -271,8 +307,8 @@ export class LinuxHost implements Host {
   }
 
   /**
-   * Call it when the agent has stopped, while balancers still get answers. Takes back a drain that
-   * no reboot follows, because HAProxy keeps the last answer.
+   * Call this after the agent stops, while health checks are still being served. It undoes a drain
+   * that will not lead to a reboot, because HAProxy remembers the last response.
    */
   async leaveBalancers(): Promise<void> {
     if (this.#service.agentCheck === undefined || this.#service.isServing) return;
@@ -288,9 +324,9 @@ export class LinuxHost implements Host {
       (await runChecks(this.#readyChecks, this.#checkContext(signal))).isGreen;
     if (!mayServe || !(await this.#service.undrain(signal)).isDone)
       return this.#log(
-        'this host is still drained: HAProxy sends no requests until the agent runs again',
+        'this host is still drained; HAProxy will not send it traffic until the agent is running again',
       );
-    this.#log('the drain is taken back');
+    this.#log('drain canceled');
     // The next agent must still run the undrain command.
     if (this.#options.drainCommand === undefined) await this.#keepDrained(false);
   }
@@ -319,7 +355,7 @@ export class LinuxHost implements Host {
     return stateDirectory !== undefined && existsSync(join(stateDirectory, name));
   }
 
-  /** @throws {HostError} if the boot id cannot be read. */
+  /** @throws {HostError} if the boot ID cannot be read. */
   async bootId(): Promise<string> {
     this.#bootId ??= await readBootId(this.#root, this.#options.bootIdFile);
     return this.#bootId;
@@ -336,7 +372,7 @@ export class LinuxHost implements Host {
     return { hardware, hardwareAliases, lastReboot, uptimeMs, ...(isDrained && { isDrained }) };
   }
 
-  /** Returns the running version; `unknownVersion` if the version command fails. */
+  /** Returns the running version, or `unknownVersion` if the version command fails. */
   async version(): Promise<string> {
     const { versionCommand } = this.#options;
     if (versionCommand === undefined) return runningKernel(this.#root);
@@ -421,7 +457,7 @@ export class LinuxHost implements Host {
     return (await this.nextVersion(signal)).target;
   }
 
-  /** Returns true if the command fails to run, too. */
+  /** Also returns true if the command cannot be run. */
   async isLast(signal: AbortSignal): Promise<boolean> {
     const { lastCommand } = this.#options;
     if (lastCommand === undefined) return false;
@@ -430,7 +466,7 @@ export class LinuxHost implements Host {
     const isKnown = hasAnswered(end);
     if (!isKnown && !signal.aborted) {
       this.#log(
-        `the command "${oneLine(lastCommand, 100)}" failed, so this host reboots last: ${failureOf(end)}`,
+        `command "${oneLine(lastCommand, 100)}" failed, so this host will reboot last: ${failureOf(end)}`,
       );
     }
     return !isKnown || end.code === 0;
@@ -477,7 +513,7 @@ export class LinuxHost implements Host {
     if (dryRun === true) return runCommand();
     const drainService = async (): Promise<HookResult> => {
       if (this.#isAnswering) return this.#service.drain(ofWaits, onWait);
-      const why = 'the program has not called answerBalancers()';
+      const why = 'answerBalancers() has not been called';
       return serves === undefined ? done : { isDone: false, why };
     };
     // The command may stop the service. So it runs last, unless it is what takes the requests away.
@@ -502,8 +538,8 @@ export class LinuxHost implements Host {
     const users = await loggedIn(options);
     if (users.length === 0) return;
     const ms = this.#times.userGraceMs;
-    this.#log(`logged-in users were warned: ${users.join('; ')}`);
-    await onWait({ what: `logged-in users to leave (${namesText(users)})`, ms });
+    this.#log(`warned logged-in users: ${users.join('; ')}`);
+    await onWait({ what: `users to log out (${namesText(users)})`, ms });
     await awaitUsers(ms, options);
     if (!signal.aborted) await onWait(undefined);
   }
@@ -533,7 +569,8 @@ export class LinuxHost implements Host {
 
   async undrain(facts: HookFacts, signal: AbortSignal): Promise<HookResult> {
     const disarmed = await this.trialBoot?.disarm();
-    if (disarmed?.isDone === false) this.#log(`cannot change GRUB's environment: ${disarmed.why}`);
+    if (disarmed?.isDone === false)
+      this.#log(`cannot update the GRUB environment: ${disarmed.why}`);
     const ofCommand = await this.#runHook('undrain', this.#options.undrainCommand, facts, signal);
     const result = ofCommand.isDone ? await this.#service.undrain(signal) : ofCommand;
     if (result.isDone) await this.#keepDrained(false);
@@ -554,7 +591,7 @@ export class LinuxHost implements Host {
     const bootId = await this.bootId().catch(() => '');
     // The file is only needed if the agent is restarted meanwhile.
     await (is ? writeSmallFile(path, bootId) : rm(path, { force: true })).catch((error: Error) =>
-      this.#log(`cannot change ${path}: ${error.message}`),
+      this.#log(`cannot update ${path}: ${error.message}`),
     );
   }
 
@@ -601,7 +638,7 @@ export class LinuxHost implements Host {
     return end.code === 0 || isKilled(end) ? done : { isDone: false, why: systemctlFailure(end) };
   }
 
-  /** Returns whether logind has scheduled a shutdown, as `shutdown -r +10` makes it do. */
+  /** Returns whether logind has a shutdown scheduled, for example by `shutdown -r +10`. */
   async isGoingDown(): Promise<boolean> {
     return hasPath(this.#root, '/run/systemd/shutdown/scheduled');
   }
@@ -613,7 +650,7 @@ export class LinuxHost implements Host {
       await writeLastReboot(stateDirectory, { grant, bootId: await this.bootId() });
     } catch (error) {
       // Only a host whose mainboard is replaced now needs the file.
-      this.#log(`cannot write the last reboot to ${stateDirectory}: ${(error as Error).message}`);
+      this.#log(`cannot record the last reboot in ${stateDirectory}: ${(error as Error).message}`);
     }
   }
 
@@ -622,7 +659,7 @@ export class LinuxHost implements Host {
     return findRivals({ ...this.#system(signal), installs: this.installer !== undefined });
   }
 
-  /** Returns a warning if nothing starts this agent after a reboot, see `disabledService`. */
+  /** Returns a warning if this agent is not set to start after a reboot. */
   disabledService(signal: AbortSignal = never): Promise<string | undefined> {
     return disabledService(this.#system(signal), process.pid);
   }
@@ -711,9 +748,9 @@ function isKilled({ kind, code = 0 }: CommandEnd): boolean {
 }
 
 function systemctlFailure(end: CommandEnd): string {
-  const instead = 'set a command that reboots this host with --reboot-command';
+  const instead = 'use --reboot-command to specify how to reboot this host';
   if (end.kind === 'missing') {
-    return `systemctl is not installed: ${instead}`;
+    return `systemctl is not installed; ${instead}`;
   }
   return `systemctl reboot: ${failureOf(end)}`;
 }
@@ -725,7 +762,7 @@ function checkedTimes(options: LinuxHostOptions): Times {
     if (!(ms > 0 && ms <= msMax)) {
       const most = durationText(msMax);
       throw new PolicyError(
-        `${name} is ${ms}; it must be more than 0 and at most ${msMax} ms (${most})`,
+        `${name} is ${ms}; it must be greater than 0 and at most ${msMax} ms (${most})`,
       );
     }
     times[name] = ms;

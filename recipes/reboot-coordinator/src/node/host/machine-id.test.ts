@@ -79,7 +79,7 @@ test('readBootId throws when the boot id is missing or empty', async (t) => {
   const root = new FakeRoot(t);
   await assert.rejects(readBootId(root.path), /boot_id does not exist.*required to detect reboots/);
   root.write('proc/sys/kernel/random/boot_id', '\n');
-  await assert.rejects(readBootId(root.path), /does not contain a boot id/);
+  await assert.rejects(readBootId(root.path), /does not contain a valid boot ID/);
 });
 
 test('readHardwareIds returns hashes of the first known id, and ignores placeholders', async (t) => {

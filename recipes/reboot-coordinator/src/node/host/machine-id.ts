@@ -5,7 +5,7 @@ import type { OtherCoordinator } from '../../policy/records/slots-elsewhere.ts';
 import { belowRoot } from './below-root.ts';
 import { readSmallFile } from './small-file.ts';
 
-/** Thrown when this host is not set up correctly. The message says how to repair it. */
+/** Thrown when this host is misconfigured. The message explains how to fix it. */
 export class HostError extends Error {
   override readonly name = 'HostError';
 }
@@ -29,7 +29,7 @@ const hardwareFiles = [
  */
 export function applicationMachineId(machineId: string): string {
   if (!/^[0-9a-f]{32}$/i.test(machineId)) {
-    throw new HostError(`"${machineId}" is not a machine id, which has 32 hexadecimal digits`);
+    throw new HostError(`"${machineId}" is not a valid machine ID: expected 32 hexadecimal digits`);
   }
   const key = Buffer.from(machineId, 'hex');
   const id = createHmac('sha256', key).update(fleetLockApplication).digest().subarray(0, 16);
@@ -46,18 +46,18 @@ export function applicationMachineId(machineId: string): string {
  */
 export async function readMachineId(root = '/'): Promise<string> {
   const path = await belowRoot(root, '/etc/machine-id');
-  const fix = 'run "systemd-machine-id-setup", or give this host its own id with --id';
+  const fix = 'run "systemd-machine-id-setup", or set a unique ID for this host with --id';
   const id = (await read(path, fix)).trim();
-  if (id === '') throw new HostError(`${path} is empty: ${fix}`);
+  if (id === '') throw new HostError(`${path} is empty; ${fix}`);
   if (id === 'uninitialized') {
     throw new HostError(
-      `${path} is "uninitialized", because the first boot has not finished: ${fix}`,
+      `${path} is "uninitialized" because the first boot has not finished; ${fix}`,
     );
   }
   if (!/^[0-9a-f]{32}$/i.test(id)) {
-    throw new HostError(`${path} does not contain 32 hexadecimal digits: ${fix}`);
+    throw new HostError(`${path} does not contain 32 hexadecimal digits; ${fix}`);
   }
-  if (/^0+$/.test(id)) throw new HostError(`${path} contains only zeros: ${fix}`);
+  if (/^0+$/.test(id)) throw new HostError(`${path} contains only zeros; ${fix}`);
   return id.toLowerCase();
 }
 
@@ -69,11 +69,11 @@ export async function readMachineId(root = '/'): Promise<string> {
  */
 export async function readBootId(root = '/', file?: string): Promise<string> {
   const path = file ?? join(root, 'proc/sys/kernel/random/boot_id');
-  const fix = 'the boot id is required to detect reboots; is /proc mounted?';
+  const fix = 'the boot ID is required to detect reboots (is /proc mounted?)';
   const id = (await read(path, fix)).trim();
   if (!/^[\w.-]{1,128}$/.test(id)) {
     throw new HostError(
-      `${path} does not contain a boot id, which is one word of letters and digits: ${fix}`,
+      `${path} does not contain a valid boot ID (a single word of letters and digits); ${fix}`,
     );
   }
   return id;
@@ -171,9 +171,9 @@ async function read(path: string, fix: string): Promise<string> {
   try {
     text = await readSmallFile(path);
   } catch (error) {
-    throw new HostError(`cannot read ${path} (${(error as Error).message}): ${fix}`);
+    throw new HostError(`cannot read ${path} (${(error as Error).message}); ${fix}`);
   }
-  if (text === undefined) throw new HostError(`${path} does not exist: ${fix}`);
+  if (text === undefined) throw new HostError(`${path} does not exist; ${fix}`);
   return text;
 }
 

@@ -17,7 +17,7 @@ test('disabledService warns if systemd runs the agent but does not start it afte
   root.write('proc/7/cgroup', '0::/system.slice/agent.service\n');
   assert.equal(
     await warning(disabled),
-    'after a reboot, nobody will release the slot of this host, because systemd does not start agent.service (disabled): run "systemctl enable agent.service"',
+    'this host\'s slot will not be released after a reboot because systemd does not start agent.service at boot (disabled); run "systemctl enable agent.service"',
   );
   assert.match(root.callsOf('systemctl').at(-1) ?? '', /^show .* agent\.service$/);
   const runtime = enabled.replace('enabled', 'enabled-runtime');

@@ -35,8 +35,8 @@ export async function disabledService(
   const isStarted = state !== 'enabled-runtime' && starters.some((units) => units);
   if (!lostStates.includes(state) || isStarted) return undefined;
   const advice =
-    state === 'transient' ? 'install a service for the agent' : `run "systemctl enable ${unit}"`;
-  return `after a reboot, nobody will release the slot of this host, because systemd does not start ${unit} (${state}): ${advice}`;
+    state === 'transient' ? 'install the agent as a service' : `run "systemctl enable ${unit}"`;
+  return `this host's slot will not be released after a reboot because systemd does not start ${unit} at boot (${state}); ${advice}`;
 }
 
 /** Returns the system service to which the process belongs. */

@@ -28,7 +28,7 @@ for (const [path, program] of [
     root.write('var/lib/dpkg/updates/0001');
     const found = await packageObstacle(root.path);
     assert.equal(found?.cause, 'installing');
-    assert.match(found.why, new RegExp(`^${program} is at work: .* holds /${path}$`));
+    assert.match(found.why, new RegExp(`^${program} is running: .* holds /${path}$`));
     holder.stdin.end();
     await once(holder, 'exit');
     assert.equal((await packageObstacle(root.path))?.cause, 'half-installed');
@@ -44,7 +44,7 @@ test('a lock on another device counts only if its holder has opened the file, as
   assert.equal(await packageObstacle(root.path), undefined);
   mkdirSync(join(root.path, 'proc/77/fd'));
   symlinkSync(lock, join(root.path, 'proc/77/fd/4'));
-  const why = 'dpkg is at work: apt-get (77) holds /var/lib/dpkg/lock';
+  const why = 'dpkg is running: apt-get (77) holds /var/lib/dpkg/lock';
   assert.deepEqual(await packageObstacle(root.path), { cause: 'installing', why });
 });
 
@@ -64,6 +64,6 @@ test('packages between "not installed" and "installed" are named', async (t) => 
   write(fine);
   assert.equal(await packageObstacle(root.path), undefined);
   write({ ...fine, linux: 'install ok half-configured', libc: 'install reinstreq half-installed' });
-  const why = 'dpkg has not finished the installation of linux, libc: run "dpkg --configure -a"';
+  const why = 'dpkg has not finished installing linux, libc; run "dpkg --configure -a"';
   assert.deepEqual(await packageObstacle(root.path), { cause: 'half-installed', why });
 });

@@ -56,7 +56,7 @@ async function installation(root: string): Promise<Obstacle | undefined> {
     const pid = file && (await holderOf(file, locks, root));
     if (pid === undefined) continue;
     const name = oneLine(await textOf(root, `/proc/${pid}/comm`), 50) || 'a process';
-    return { cause: 'installing', why: `${program} is at work: ${name} (${pid}) holds ${path}` };
+    return { cause: 'installing', why: `${program} is running: ${name} (${pid}) holds ${path}` };
   }
   return undefined;
 }
@@ -96,15 +96,15 @@ async function whyUnfinished(root: string): Promise<string | undefined> {
   const advice = 'run "dpkg --configure -a"';
   // dpkg journals its steps in these files, and merges them into its database when it ends.
   const journal = await namesIn(root, '/var/lib/dpkg/updates');
-  if (journal.some((name) => /^\d+$/.test(name))) return `dpkg was interrupted: ${advice}`;
+  if (journal.some((name) => /^\d+$/.test(name))) return `dpkg was interrupted; ${advice}`;
   let database: string;
   try {
     database = await readFile(await belowRoot(root, '/var/lib/dpkg/status'), 'utf8');
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    return code === 'ENOENT' ? undefined : `the database of dpkg cannot be read: ${message}`;
+    return code === 'ENOENT' ? undefined : `cannot read the dpkg database: ${message}`;
   }
   const names = [...database.matchAll(unfinishedPackage)].map(([, name = '']) => name);
   if (names.length === 0) return undefined;
-  return `dpkg has not finished the installation of ${namesText(names)}: ${advice}`;
+  return `dpkg has not finished installing ${namesText(names)}; ${advice}`;
 }

@@ -58,7 +58,7 @@ export class RebootNeed {
     const outdated =
       heldBack === undefined
         ? kernels && olderKernelText(kernels)
-        : `the kernel ${heldBack} is installed, but stopped or paused: the host waits for a newer one`;
+        : `kernel ${heldBack} is installed but blocked or paused, so the host is waiting for a newer one`;
     return outdated === undefined ? need : { needed: 'no', outdated };
   }
 

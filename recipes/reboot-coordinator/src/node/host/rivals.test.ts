@@ -168,7 +168,7 @@ test('Update-Days is named for an agent that installs, in each notation', async 
     'Update-Days{ "Sat"; };',
   ]) {
     root.write(`${apt}/50unattended-upgrades`, `Unattended-Upgrade::${setting}`);
-    assert.match(String(await rivals()), /remove Unattended-Upgrade::Update-Days, .*--window/);
+    assert.match(String(await rivals()), /remove Unattended-Upgrade::Update-Days and .*--window/);
     root.write(`${apt}/50unattended-upgrades`, `// Unattended-Upgrade::${setting}`);
     assert.deepEqual(await rivals(), []);
   }

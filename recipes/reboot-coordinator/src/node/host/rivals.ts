@@ -31,18 +31,18 @@ export async function findRivals(context: RivalContext): Promise<readonly string
 async function unattendedUpgrades({ root }: RivalContext): Promise<string | undefined> {
   const { path, value = '' } = await aptSetting(root, 'Automatic-Reboot');
   return /^(1|yes|true|with|on|enable)$/i.test(value)
-    ? `unattended-upgrades reboots this host automatically (/${path}): set Unattended-Upgrade::Automatic-Reboot "false"`
+    ? `unattended-upgrades reboots this host automatically (/${path}); set Unattended-Upgrade::Automatic-Reboot "false"`
     : undefined;
 }
 
 async function aptTimer(context: RivalContext): Promise<string | undefined> {
   const { path, value = '0' } = await aptSetting(context.root, 'Unattended-Upgrade');
   if (value === '0' || !(await isEnabled('apt-daily-upgrade.timer', context))) return undefined;
-  return `a timer installs updates without a slot (/${path}): run "systemctl disable --now apt-daily-upgrade.timer"`;
+  return `a timer installs updates without a slot (/${path}); run "systemctl disable --now apt-daily-upgrade.timer"`;
 }
 
 export const updateDaysText =
-  'unattended-upgrade looks for updates only on some days: remove Unattended-Upgrade::Update-Days, and give the group a --window instead';
+  'unattended-upgrade only checks for updates on certain days; remove Unattended-Upgrade::Update-Days and set a --window on the group instead';
 
 async function updateDays({ root }: RivalContext): Promise<string | undefined> {
   const { path } = await aptSetting(root, 'Update-Days(?:::)?\\s*\\{?');
@@ -53,7 +53,7 @@ async function updateDays({ root }: RivalContext): Promise<string | undefined> {
 export async function idleTimerText(context: SystemContext): Promise<string | undefined> {
   const { value = '0' } = await aptSetting(context.root, 'Unattended-Upgrade');
   if (value === '0' || (await isEnabled('apt-daily-upgrade.timer', context))) return undefined;
-  return 'apt-daily-upgrade.timer is off, so only an agent with --install updates this host; otherwise run "systemctl enable --now apt-daily-upgrade.timer"';
+  return 'apt-daily-upgrade.timer is disabled, so this host only gets updates if its agent uses --install; otherwise, run "systemctl enable --now apt-daily-upgrade.timer"';
 }
 
 async function dnfTimer(context: RivalContext): Promise<string | undefined> {
@@ -62,7 +62,7 @@ async function dnfTimer(context: RivalContext): Promise<string | undefined> {
   );
   for (const unit of ['dnf-automatic-install.timer', ...(applies ? ['dnf-automatic.timer'] : [])]) {
     if (await isEnabled(unit, context))
-      return `a timer installs updates without a slot: run "systemctl disable --now ${unit}"`;
+      return `a timer installs updates without a slot; run "systemctl disable --now ${unit}"`;
   }
   return undefined;
 }
@@ -97,7 +97,7 @@ async function needrestart({ root }: RivalContext): Promise<string | undefined> 
   const hook = await textOf(root, 'etc/apt/apt.conf.d/99needrestart');
   const mode = [...modes].at(-1)?.[1] ?? (/^[^#\n]*apt-pinvoke -m u/m.test(hook) ? 'a' : 'i');
   return mode === 'a'
-    ? `needrestart restarts services after updates, on all hosts at once and without a slot: give the agent --install apt, which restarts them in a slot; or write $nrconf{restart} = 'l'; to /etc/needrestart/conf.d/lockstep.conf, so that the default sources ask for a reboot instead`
+    ? "needrestart restarts services after updates without a slot, possibly on all hosts at the same time. Either start the agent with --install apt, which restarts them while holding a slot, or add $nrconf{restart} = 'l'; to /etc/needrestart/conf.d/lockstep.conf so that the default sources request a reboot instead"
     : undefined;
 }
 
@@ -107,7 +107,7 @@ async function dnfAutomatic(context: RivalContext): Promise<string | undefined> 
   const [, value] = /^\s*reboot\s*=\s*(when-\w+)/im.exec(text) ?? [];
   return value === undefined
     ? undefined
-    : `dnf-automatic reboots this host automatically (/${path}: reboot = ${value}): set reboot = never`;
+    : `dnf-automatic reboots this host automatically (/${path}: reboot = ${value}); set reboot = never`;
 }
 
 async function locksmith(context: RivalContext): Promise<string | undefined> {
@@ -117,7 +117,7 @@ async function locksmith(context: RivalContext): Promise<string | undefined> {
   if (texts.some((text) => /^\s*REBOOT_STRATEGY\s*=\s*["']?off\b/m.test(text))) return undefined;
   const isOn = await isEnabled('locksmithd.service', context);
   return isOn
-    ? 'locksmithd reboots this host: run "systemctl mask --now locksmithd.service"'
+    ? 'locksmithd also reboots this host; run "systemctl mask --now locksmithd.service"'
     : undefined;
 }
 
@@ -133,7 +133,7 @@ async function rebootmgr(context: RivalContext): Promise<string | undefined> {
   if ([...strategies].at(-1)?.[1] === 'off') return undefined;
   const isOn = await isEnabled('rebootmgr.service', context);
   return isOn
-    ? 'rebootmgr reboots this host: run "systemctl mask --now rebootmgr.service"'
+    ? 'rebootmgr also reboots this host; run "systemctl mask --now rebootmgr.service"'
     : undefined;
 }
 
@@ -144,7 +144,7 @@ async function zincati(context: RivalContext): Promise<string | undefined> {
     return undefined;
   }
   if (!(await isEnabled('zincati.service', context))) return undefined;
-  return 'zincati reboots this host: configure it to use FleetLock and run no agent, or run "systemctl mask --now zincati.service"';
+  return 'zincati also reboots this host; configure it to use FleetLock instead of running an agent, or run "systemctl mask --now zincati.service"';
 }
 
 /** kured runs in a Kubernetes pod, so only its log files are visible on the host. */
@@ -153,7 +153,7 @@ async function kured({ root }: RivalContext): Promise<string | undefined> {
   const names = (await Promise.all(folders.map((folder) => namesIn(root, folder)))).flat();
   const isFound = names.some((name) => /(^|_)kured-/.test(name));
   return isFound
-    ? 'kured seems to run here (there are logs of its pod) and may reboot this host: delete its DaemonSet, or keep it off this node'
+    ? 'kured appears to be running here (its pod logs are present) and may reboot this host; delete its DaemonSet or exclude this node from it'
     : undefined;
 }
 

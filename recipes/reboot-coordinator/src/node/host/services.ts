@@ -30,7 +30,7 @@ const exited = '1';
 export async function runningServices(context: SystemContext): Promise<Services> {
   const units = await showUnits(['*.service'], properties, context);
   if ('fault' in units) return units;
-  if (units.value.length === 0) return { fault: 'systemctl show: it lists no service' };
+  if (units.value.length === 0) return { fault: 'systemctl show listed no services' };
   const running = units.value.filter((unit) => startsAtBoot(unit) && works(unit));
   return { names: running.flatMap((unit) => unit.Id ?? []).sort() };
 }
@@ -41,16 +41,16 @@ export async function checkServices(
 ): Promise<CheckResult> {
   const units = await showUnits(names, properties, context);
   if ('fault' in units || units.value.length === 0) {
-    const fault = 'fault' in units ? units.fault : 'systemctl show prints nothing';
-    return { isGreen: false, why: `cannot tell whether the services run: ${fault}` };
+    const fault = 'fault' in units ? units.fault : 'systemctl show printed nothing';
+    return { isGreen: false, why: `cannot determine whether the services are running: ${fault}` };
   }
   // An update may have removed a service, and an operator may have disabled it.
   const faults = units.value.filter(isEnabled).flatMap((unit) => faultOf(unit) ?? []);
   if (faults.length === 0) return { isGreen: true };
-  const advice = 'start it, or disable it if it need not run';
+  const advice = 'start them, or disable any that are not needed';
   return {
     isGreen: false,
-    why: `what ran before does not run: ${namesText(faults)}; ${advice}`,
+    why: `services that ran before are no longer running: ${namesText(faults)}; ${advice}`,
   };
 }
 

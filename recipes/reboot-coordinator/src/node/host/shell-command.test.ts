@@ -43,7 +43,7 @@ test('runProgram resolves with the reason when the program cannot be started', a
   const root = new FakeRoot(t);
   root.write('plain', 'text');
   const gone = await runProgram(['no-such-program'], patient);
-  assert.deepEqual([gone.code, gone.how], [undefined, 'there is no program "no-such-program"']);
+  assert.deepEqual([gone.code, gone.how], [undefined, 'program "no-such-program" not found']);
   const plain = await runProgram([`${root.path}/plain`], patient);
   assert.equal(plain.how, `"${root.path}/plain" is not executable`);
   const zero = await runProgram(['echo', 'a\0b'], patient);

@@ -116,7 +116,7 @@ export async function isOnPath(program: string, env: NodeJS.ProcessEnv): Promise
 function endOf(file: string, exit: Exit): Pick<CommandEnd, 'kind' | 'code' | 'how'> {
   const code = exit.code ?? undefined;
   if (exit.error?.code === 'ENOENT')
-    return { kind: 'missing', code, how: `there is no program "${file}"` };
+    return { kind: 'missing', code, how: `program "${file}" not found` };
   const how = exitText(file, exit);
   if (exit.error !== undefined) return { kind: 'not started', code, how };
   return { kind: code === undefined ? 'signalled' : 'exited', code, how };

@@ -96,7 +96,7 @@ test('the needs-restarting source returns unknown when the program is not instal
   const root = new FakeRoot(t);
   const source = parseSource('needs-restarting');
   const context = { root: root.path, env: root.bareEnv, timeoutMs: 60_000, signal };
-  assert.match(await whyUnknown(source.ask(context)), /there is no program "needs-restarting"/);
+  assert.match(await whyUnknown(source.ask(context)), /program "needs-restarting" not found/);
   root.program('needs-restarting', 'sleep 60');
   const short = { ...context, env: root.env, timeoutMs: 50 };
   assert.match(await whyUnknown(source.ask(short)), /timeout after 50 ms/);
@@ -209,11 +209,14 @@ test('links are followed within the root, as on the host', async (t) => {
     assert.deepEqual(await ask(root, `file:${path}`), { needed: 'yes', reason: path });
   }
   assert.deepEqual(await ask(root, 'file:/var/run/other'), no);
-  assert.match(await whyUnknown(ask(root, 'file:/loop')), /too many levels of links/);
+  assert.match(await whyUnknown(ask(root, 'file:/loop')), /too many levels of symbolic links/);
 });
 
 test('a file source cannot tell if the root does not exist', async (t) => {
   const root = new FakeRoot(t);
   const context = { root: join(root.path, 'missing'), env: root.env, timeoutMs: 60_000, signal };
-  assert.match(await whyUnknown(askAll([parseSource('debian')], context)), /there is no directory/);
+  assert.match(
+    await whyUnknown(askAll([parseSource('debian')], context)),
+    /directory .* does not exist/,
+  );
 });

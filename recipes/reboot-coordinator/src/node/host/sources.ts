@@ -25,7 +25,7 @@ export const sourceForms = [
   'suse',
   'needs-restarting',
   'rpm-ostree',
-  'command:<line of the shell>',
+  'command:<shell command>',
   'file:</path>',
 ] as const;
 
@@ -69,7 +69,7 @@ export const needsRestartingSource: Source = {
     const env = { ...context.env, LC_ALL: 'C' };
     const name = 'needs-restarting';
     if (!(await isOnPath(name, env))) {
-      return unknown(`${name}: there is no program "${name}": install yum-utils, or set --source`);
+      return unknown(`${name}: program "${name}" not found; install yum-utils or set --source`);
     }
     let end = await runProgram([name, '-q', '-r'], { ...context, env });
     // The programs of SUSE and of yum have no -q, and exit with 2 for an unknown option.
@@ -127,16 +127,16 @@ export function parseSource(text: string): Source {
   const [, kind, value = ''] = /^(command|file):(.*)$/s.exec(text.trim()) ?? [];
   if (kind === 'command') {
     if (value.trim() === '')
-      throw new PolicyError('the source "command:" needs a command after the colon');
+      throw new PolicyError('a "command:" source needs a command after the colon');
     return commandSource(value.trim());
   }
   if (kind === 'file') {
     if (isAbsolute(value)) return fileSource(value);
     throw new PolicyError(
-      `the source "file:" needs an absolute path after the colon, not "${value}"`,
+      `a "file:" source needs an absolute path after the colon, not "${value}"`,
     );
   }
-  throw new PolicyError(`"${text}" is not a source; use one of ${sourceForms.join(', ')}`);
+  throw new PolicyError(`"${text}" is not a valid source; use one of ${sourceForms.join(', ')}`);
 }
 
 /**
@@ -205,7 +205,7 @@ async function firstExisting(root: string, paths: readonly string[]): Promise<Fo
       return { need: unknown(`cannot read ${path}: ${(error as Error).message}`) };
     }
   }
-  return { need: existsSync(root) ? no : unknown(`there is no directory ${root}`) };
+  return { need: existsSync(root) ? no : unknown(`directory ${root} does not exist`) };
 }
 
 /** Returns the names of the packages for which Debian or Ubuntu asks for a reboot. */

@@ -100,7 +100,7 @@ for (const [what, unit, isGreen] of [
     show(unit);
     const result = await host.checkServices(['web.service'], signal);
     assert.equal(result.isGreen, isGreen);
-    if (!result.isGreen) assert.match(result.why, /does not run: web\.service \(/);
+    if (!result.isGreen) assert.match(result.why, /no longer running: web\.service \(/);
   });
 }
 
@@ -109,7 +109,10 @@ test('a systemd that fails or lists nothing proves nothing', async (t) => {
     const { root, host } = systemd(t);
     root.program('systemctl', script);
     assert.ok('fault' in (await host.services(signal)));
-    assert.match(Object(await host.checkServices(['web.service'], signal)).why, /^cannot tell/);
+    assert.match(
+      Object(await host.checkServices(['web.service'], signal)).why,
+      /^cannot determine/,
+    );
   }
 });
 
@@ -147,7 +150,7 @@ test('until the boot has finished, a host is red, is not ready, and names the jo
     'list-jobs',
     '  1 graphical.target start waiting\n  2 multi-user.target start waiting\n 97 provision.service start running\n',
   );
-  const why = 'the boot has not finished: systemd still starts provision.service';
+  const why = 'the host is still booting: systemd is starting provision.service';
   assert.deepEqual(await host.check([], signal), { isGreen: false, why });
   assert.deepEqual(await host.isReady(signal), { isGreen: false, why });
   assert.deepEqual(await host.obstacle(signal), { cause: 'booting', why });
@@ -193,7 +196,8 @@ for (const [what, list, isDone] of [
     root.program('systemd-inhibit', `[ "$*" = --list ] && cat ${root.path}/inhibitors`);
     const result = await host.reboot(facts, signal);
     assert.equal(result.isDone, isDone);
-    if (!result.isDone) assert.match(result.why, /^an inhibitor lock forbids the reboot: .*backup/);
+    if (!result.isDone)
+      assert.match(result.why, /^an inhibitor lock is blocking the reboot: .*backup/);
   });
 }
 
@@ -203,7 +207,7 @@ test('a logind that does not answer stops the drain and the reboot, unless the h
   show({ Id: 'dbus.socket' });
   root.program('systemd-inhibit', 'echo "Connection timed out" >&2; exit 1');
   for (const result of [await host.drain(facts, signal), await host.reboot(facts, signal)]) {
-    assert.match(Object(result).why, /^cannot tell whether an inhibitor lock .*timed out/);
+    assert.match(Object(result).why, /^cannot check for inhibitor locks .*timed out/);
   }
   assert.ok(!root.callsOf('systemctl').includes('reboot'));
   show({ Id: 'dbus.socket', LoadState: 'not-found' });

@@ -4,7 +4,7 @@ import { namesText } from './sentence.ts';
 import { failureOf, isOnPath, runProgram } from './shell-command.ts';
 
 export interface SystemContext {
-  /** The directory below which system files are read. */
+  /** The root directory for reading system files. */
   readonly root: string;
   readonly env: NodeJS.ProcessEnv;
   readonly signal: AbortSignal;
@@ -56,14 +56,15 @@ const bootTargets = ['multi-user.target', 'boot-complete.target'];
 /** Returns why the boot does not count as finished; undefined if it has finished. */
 export async function whyBooting(context: SystemContext): Promise<string | undefined> {
   const listed = await ask(['systemctl', 'list-jobs', '--no-legend', '--full'], context);
-  if ('fault' in listed) return `cannot tell whether the boot has finished: ${listed.fault}`;
+  if ('fault' in listed)
+    return `cannot determine whether the host has finished booting: ${listed.fault}`;
   const jobs = [...listed.value.matchAll(/^\s*\d+\s+(\S+)\s+start\s+(\w+)/gm)].map(
     ([, unit = '', state]) => ({ unit, state }),
   );
   const target = jobs.find(({ unit }) => bootTargets.includes(unit));
   if (target === undefined) return undefined;
   const running = jobs.filter(({ state }) => state === 'running').map(({ unit }) => unit);
-  return `the boot has not finished: systemd still starts ${namesText(running) || target.unit}`;
+  return `the host is still booting: systemd is starting ${namesText(running) || target.unit}`;
 }
 
 /** Returns whether systemd can be asked. `systemctl` ignores commands in what it takes for a chroot. */

@@ -22,7 +22,7 @@ const dryRuns: Record<string, [output: string, code: number, expected: RegExp]> 
   'keeps a package back': [
     'Package nginx has conffile prompt and needs to be upgraded manually\nPackages that will be upgraded: curl',
     1,
-    /"heldBack":"[^"]*the update of nginx: .*"packages":\["curl=1:2~b"\]/,
+    /"heldBack":"[^"]*holding back nginx; .*"packages":\["curl=1:2~b"\]/,
   ],
   'cannot install an update, and takes another from an allowed origin': [
     [
@@ -34,7 +34,7 @@ const dryRuns: Record<string, [output: string, code: number, expected: RegExp]> 
       'Packages that will be upgraded: aa',
     ].join('\n'),
     0,
-    /"heldBack":"[^"]*the update of bb: .*"packages":\["aa=2"\]/,
+    /"heldBack":"[^"]*holding back bb; .*"packages":\["aa=2"\]/,
   ],
   'skips this day': ['Skipping update check: today is not a patch day', 0, /Update-Days.*--window/],
   'cannot download': [
@@ -86,7 +86,7 @@ test(
     offer('2');
     assert.equal(await pending(), '{"packages":["curl=2","g++=2"]}');
     host.holdBack({ versions: [], packages: ['g++=2', 'curl=1.5', '-o=x'] });
-    assert.match(await pending(), /"heldBack":"the update to g\+\+=2 is stopped.*\["curl=2"\]/);
+    assert.match(await pending(), /"heldBack":"the update to g\+\+=2 is blocked.*\["curl=2"\]/);
     const facts = { id: 'a', group: 'web', grant: '7', reason: '', packages: ['curl=2'] };
     await host.installer?.install(facts, t.signal);
     assert.equal(root.read('installed'), 'curl\n');

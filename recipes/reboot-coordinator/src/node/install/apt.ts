@@ -165,9 +165,9 @@ function dryRunResult(
 }
 
 function heldBackText(kept: readonly string[], stopped: readonly string[]): string | undefined {
-  const ofKept = `unattended-upgrade keeps back the update of ${namesText(kept)}`;
-  if (stopped.length === 0) return kept.length === 0 ? undefined : `${ofKept}: install it by hand`;
-  const ofStopped = `the update to ${namesText(stopped)} is stopped: the host waits for a newer one`;
+  const ofKept = `unattended-upgrade is holding back ${namesText(kept)}`;
+  if (stopped.length === 0) return kept.length === 0 ? undefined : `${ofKept}; upgrade manually`;
+  const ofStopped = `the update to ${namesText(stopped)} is blocked, so the host is waiting for a newer one`;
   // The others may depend on the stopped packages, so an installation by hand would bring those.
   return kept.length === 0 ? ofStopped : `${ofStopped}; ${ofKept}`;
 }

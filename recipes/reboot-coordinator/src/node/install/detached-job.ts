@@ -109,7 +109,7 @@ export class DetachedJob {
       '--scope',
       '--quiet',
       '--collect',
-      '--description=Lockstep installs updates',
+      '--description=Lockstep update installation',
     ];
     const [program = '', ...rest] = [
       ...((await hasSystemd()) ? scope : []),
@@ -130,7 +130,9 @@ export class DetachedJob {
       while ((await this.#number('pid')) === undefined) {
         const hasEnded = child.exitCode !== null || child.signalCode !== null;
         if (hasEnded && (await this.#number('pid')) === undefined)
-          throw new Error(`${program} has not started it: ${await this.#lastWords()}`);
+          throw new Error(
+            `${program} failed to start the installation: ${await this.#lastWords()}`,
+          );
         await sleep(lookMs / 10);
       }
     } finally {

@@ -14,7 +14,7 @@ export function installCommand(line: string, env: NodeJS.ProcessEnv): PackageSys
         signal,
         env: { ...env, LOCKSTEP_PHASE: 'list' },
       });
-      if (end.code !== 0) return { packages: [], fault: `the list of updates: ${failureOf(end)}` };
+      if (end.code !== 0) return { packages: [], fault: `cannot list updates: ${failureOf(end)}` };
       const packages = end.output
         .split('\n')
         .map((one) => one.trim())
@@ -22,7 +22,7 @@ export function installCommand(line: string, env: NodeJS.ProcessEnv): PackageSys
       // A command that ignores the phase, or prints messages, must not be taken at its word.
       const wrong = packages.find((one) => !/^[!-<>-~]{1,100}=[!-~]{1,100}$/.test(one));
       if (wrong === undefined) return { packages };
-      const fault = `the list of updates has a line that is not NAME=VERSION: ${oneLine(wrong, 100)}`;
+      const fault = `the update list contains a line that is not NAME=VERSION: ${oneLine(wrong, 100)}`;
       return { packages: [], fault };
     },
     // systemd-run would expand the variables in an argument.

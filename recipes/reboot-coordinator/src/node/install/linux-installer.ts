@@ -38,7 +38,7 @@ export function parseSystem(text: string, env: NodeJS.ProcessEnv, folder: string
   if (text === 'apt') return apt(env, folder);
   const [, line = ''] = /^command:(.*)$/s.exec(text) ?? [];
   if (line.trim() !== '') return installCommand(line, env);
-  throw new PolicyError(`"${text}" is no way to install updates; use apt or command:LINE`);
+  throw new PolicyError(`"${text}" is not a valid install method; use apt or command:LINE`);
 }
 
 /** Looks for updates once an hour, and soon after the packages of the host have changed. */
@@ -120,7 +120,7 @@ export class LinuxInstaller implements Installer {
   /** Returns why the host must neither install nor reboot now. */
   async obstacle(): Promise<Obstacle | undefined> {
     if (await this.isRunning())
-      return { cause: 'installing', why: 'the installation of an earlier slot still runs' };
+      return { cause: 'installing', why: 'an installation from an earlier slot is still running' };
     return (await packageObstacle(this.#options.root)) ?? this.#unquiet();
   }
 
@@ -131,7 +131,7 @@ export class LinuxInstaller implements Installer {
     const isRecent = Math.abs(Date.now() - changedAt) < quietMs;
     if (!isRecent || changedAt === this.#ownChangeAt || !(await isSinceBoot(root, changedAt)))
       return undefined;
-    const why = `the package manager was at work less than ${durationText(quietMs)} ago, and may go on`;
+    const why = `the package manager was active less than ${durationText(quietMs)} ago and may not be finished`;
     return { cause: 'installing', why };
   }
 

@@ -86,7 +86,7 @@ export function fleetLockHandler(
         return {
           status: 500,
           kind: 'internal_error',
-          value: 'internal error; see the log of the server',
+          value: 'internal error; see the server log',
         };
       })
       .then(end)
@@ -108,23 +108,23 @@ async function respond(fleetLock: FleetLock, context: CallContext): Promise<Flee
   const { request, verb, gone, options } = context;
   if (verb === undefined) {
     const value =
-      'unknown path; use /v1/pre-reboot or /v1/steady-state, below the base path of this server';
+      "unknown path; use /v1/pre-reboot or /v1/steady-state under this server's base path";
     return { status: 404, kind: 'not_found', value };
   }
   if (request.method !== 'POST') {
-    const value = `${request.method} is not a method of FleetLock; use POST`;
+    const value = `FleetLock does not support ${request.method}; use POST`;
     return { status: 405, kind: 'method_not_allowed', value };
   }
   // Browsers add this header to each POST of a page. A host name of the page may point to this server, so the page may
   // send any other header, too.
   if (request.headers.origin !== undefined) {
     const value =
-      'the request is from a web page (it has the header "origin"); only FleetLock clients may request or release slots';
+      'the request came from a web page (it has an "origin" header); only FleetLock clients may request or release slots';
     return { status: 403, kind: 'web_page', value };
   }
   if (request.headers['fleet-lock-protocol'] !== 'true') {
     const value =
-      'the header "fleet-lock-protocol: true" is missing; FleetLock clients must send it';
+      'the "fleet-lock-protocol: true" header is missing; FleetLock clients must send it';
     return { status: 400, kind: 'missing_header', value };
   }
   const body = await readBody(request, options.bodyWithinMs ?? 10_000);
@@ -184,12 +184,12 @@ function tokenRefusal(
   if (tokenSha256 === undefined) return undefined;
   const wanted = Buffer.from(tokenSha256, 'hex');
   if (!/^[0-9a-fA-F]{64}$/.test(tokenSha256)) {
-    const value = `the policy of the group ${group} has a tokenSha256 that is not a SHA-256 in hexadecimal`;
+    const value = `tokenSha256 in the policy for group ${group} is not a hex-encoded SHA-256 hash`;
     return { status: 503, kind: 'record_unreadable', value };
   }
   const token = tokenIn(headers.authorization);
   if (token === undefined) {
-    const value = `the group ${group} requires a token: send "Authorization: Bearer <token>"`;
+    const value = `group ${group} requires a token; send "Authorization: Bearer <token>"`;
     return { status: 401, kind: 'unauthorized', value };
   }
   const given = createHash('sha256').update(token).digest();
@@ -197,7 +197,7 @@ function tokenRefusal(
   return {
     status: 403,
     kind: 'wrong_token',
-    value: `the token is not valid for the group ${group}`,
+    value: `the token is not valid for group ${group}`,
   };
 }
 
@@ -224,13 +224,13 @@ function certificateRefusal(
   const wrong = (why: string): FleetLockAnswer => ({
     status: 403,
     kind: 'wrong_certificate',
-    value: `${why}; it must name the group ${group} as CN or OU`,
+    value: `${why}; the certificate's CN or OU must be the group name, ${group}`,
   });
   if (!('getPeerCertificate' in socket))
-    return wrong('the connection has no client certificate, because it does not use TLS');
+    return wrong('there is no client certificate because the connection does not use TLS');
   // Only a TLSSocket has this method.
   const secure = socket as TLSSocket;
-  if (!secure.authorized) return wrong('the client has sent no trusted certificate');
+  if (!secure.authorized) return wrong('the client did not present a trusted certificate');
   const { subject } = secure.getPeerCertificate();
   // Node returns an array if an attribute occurs several times, although the type is string.
   const names: unknown[] = [subject?.CN, subject?.OU].flat();

@@ -74,7 +74,7 @@ export function paramsIn(body: Buffer): Read<FleetLockParams> {
   try {
     document = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(body));
   } catch {
-    return refused(400, 'malformed_json', `the body is not JSON; send ${shape}`);
+    return refused(400, 'malformed_json', `the body is not valid JSON; send ${shape}`);
   }
   if (!isObject(document)) {
     return refused(400, 'not_an_object', `the body is not a JSON object; send ${shape}`);
@@ -84,7 +84,7 @@ export function paramsIn(body: Buffer): Read<FleetLockParams> {
     return refused(
       400,
       'missing_client_params',
-      `the object "client_params" is missing; send ${shape}`,
+      `the "client_params" object is missing; send ${shape}`,
     );
   }
   const { id, group } = params;
@@ -101,7 +101,7 @@ export function paramsIn(body: Buffer): Read<FleetLockParams> {
   return { value: { id, group } };
 }
 
-const shape = '{"client_params":{"id":"<id of the host>","group":"<its group>"}}';
+const shape = '{"client_params":{"id":"<host ID>","group":"<group>"}}';
 
 function shown(value: unknown): string {
   const text = JSON.stringify(value) ?? 'nothing';

@@ -11,11 +11,11 @@ import type { Post } from './webhook-post.ts';
 export interface MessengerOptions {
   /** The fleet's name in the store. Default `reboot`. */
   readonly fleet?: string | undefined;
-  /** The name of this process, as given to `coordinate`. */
+  /** This process's name, as passed to `coordinate`. */
   readonly identity?: string | undefined;
-  /** Called with the message of each error. */
+  /** Called with each error message. */
   readonly onTrouble?: ((message: string) => void) | undefined;
-  /** Sends one message. Default: by HTTP. */
+  /** Sends one message. Defaults to an HTTP POST. */
   readonly post?: Post | undefined;
 }
 
@@ -38,11 +38,12 @@ interface Contact {
 }
 
 /**
- * Sends messages to the webhooks that are set for a fleet: give it to `coordinate`. All candidates
- * for the coordinator remember the URLs, and one of them sends. They also report a store that stays
- * away.
- * The sender is elected apart from the coordinator. So messages go on whichever process
- * coordinates, and a sender behind a firewall can give way.
+ * Sends notifications to a fleet's webhooks; pass it to `coordinate`. Every coordinator candidate
+ * caches the URLs so that it can report a prolonged store outage, but only one sends regular
+ * notifications.
+ *
+ * The sender is elected separately from the coordinator, so notifications continue regardless of
+ * which process coordinates, and a sender behind a firewall can step down.
  */
 export class Messenger {
   readonly #client: Client;
@@ -61,14 +62,14 @@ export class Messenger {
     this.#options = { ...options, fleet, identity };
   }
 
-  /** Undefined while no webhook is set. */
+  /** Undefined if no webhook is configured. */
   get counts(): NotificationCounts | undefined {
     return this.#webhooks.size === 0
       ? undefined
       : totalCounts([...this.#webhooks.values()].map(({ counts }) => counts));
   }
 
-  /** Runs until the signal aborts, or the client is closed. */
+  /** Runs until the signal aborts or the client is closed. */
   async run(signal: AbortSignal): Promise<void> {
     const senders = new Map<Webhook, Sender>();
     try {
@@ -106,7 +107,9 @@ export class Messenger {
       if (!(error instanceof LockstepError) || isClosed(error)) throw error;
       // The coordinator reports a store that is away.
       if (error instanceof DeniedError)
-        this.#trouble(`no messages are sent, because the user may not read ${this.#keys.webhooks}`);
+        this.#trouble(
+          `cannot send notifications because the user is not allowed to read ${this.#keys.webhooks}`,
+        );
       else if (error.code === 'invalid_params') this.#trouble(error.message);
       return error.message;
     }
@@ -133,7 +136,7 @@ export class Messenger {
 
   #start(webhook: Webhook): Sender {
     const over = new AbortController();
-    const onTrouble = (message: string): void => this.#trouble(`messages: ${message}`);
+    const onTrouble = (message: string): void => this.#trouble(`notifications: ${message}`);
     const running = webhook
       .run({ identity: this.#options.identity, signal: over.signal, onTrouble })
       .catch((error: unknown) => {
@@ -155,7 +158,7 @@ export class Messenger {
     if (clock.now() < contact.at + outageMs + contact.turn * turnMs) return;
     const { fleet, identity } = this.#options;
     const minutes = Math.round((clock.now() - contact.at) / 60_000);
-    const reason = `the store has not worked for ${identity || 'a coordinator'} for ${minutes} min: ${fault}`;
+    const reason = `the store has been unavailable to ${identity || 'a coordinator'} for ${minutes} min: ${fault}`;
     const entry = { kind: 'stands still', at: clock.wall(), by: 'coordinator', reason } as const;
     const message = notificationOf(fleet, `${fleet}.outage/${contact.term}`, entry);
     await Promise.all(

@@ -21,14 +21,14 @@ export interface FleetReadings {
   readonly notifications?: NotificationCounts | undefined;
 }
 
-/** The results of notifications since the start of this process. */
+/** Notification counts since this process started. */
 export interface NotificationCounts {
   readonly sent: number;
   /** Failed attempts, including those that are retried. */
   readonly failed: number;
-  /** Messages that were dropped because the receiver refused them. */
+  /** Messages dropped because the receiver rejected them. */
   readonly refused: number;
-  /** History rows that were deleted before they were sent. */
+  /** History entries deleted before they could be sent. */
   readonly lost: number;
 }
 
@@ -53,7 +53,7 @@ export function fleetMetrics(readings: FleetReadings): string {
   const { fleet, now, memberFault, lacksCoordinator, contactAgeMs, answers, notifications } =
     readings;
   const page = new Page();
-  page.gauge('up', 'Whether the records of the fleet have been read.', [
+  page.gauge('up', "Whether the fleet's records have been loaded.", [
     ['', fleet === undefined ? 0 : 1],
   ]);
   if (contactAgeMs !== undefined) {
@@ -68,24 +68,23 @@ export function fleetMetrics(readings: FleetReadings): string {
     addSilenceMetrics(page, found);
   }
   if (answers !== undefined) {
-    const help = 'FleetLock responses by call, HTTP status and kind; "ok" permits the reboot.';
+    const help =
+      'FleetLock responses by call, HTTP status and kind; "ok" means the reboot was allowed.';
     page.counter('fleetlock_answers_total', help, answers.rows());
   }
   if (notifications !== undefined) {
     const { sent, failed, refused, lost } = notifications;
-    page.counter('notifications_sent_total', 'Messages that webhooks accepted.', [['', sent]]);
-    const help = 'Failed attempts to send a message.';
+    page.counter('notifications_sent_total', 'Notifications accepted by webhooks.', [['', sent]]);
+    const help = 'Failed attempts to send a notification.';
     page.counter('notifications_failed_total', help, [['', failed]]);
     page.counter(
       'notifications_refused_total',
-      'Messages that were dropped because a webhook refused them.',
+      'Notifications dropped because a webhook rejected them.',
       [['', refused]],
     );
-    page.counter(
-      'notifications_lost_total',
-      'History rows that were deleted before they were sent.',
-      [['', lost]],
-    );
+    page.counter('notifications_lost_total', 'History entries deleted before they could be sent.', [
+      ['', lost],
+    ]);
   }
   return page.text;
 }
@@ -122,28 +121,28 @@ function addFleetMetrics(page: Page, fleet: Fleet, found: readonly Findings[], n
   );
   page.gauge(
     'hosts_disconnected',
-    'Hosts whose agent is not connected, in any state, unless it was stopped for good.',
+    'Hosts in any state whose agent is disconnected, excluding agents stopped permanently.',
     hostsWith(found, ({ kind }) => kind === 'absent'),
   );
   page.gauge(
     'hosts_quarantined',
-    'Hosts that get no slot because repeated reboots did not help.',
+    'Hosts quarantined because repeated reboots did not help.',
     hostsWith(found, ({ kind }) => kind === 'quarantined'),
   );
-  page.gauge('versions_blocked', 'Versions with too many failed reboots.', [
+  page.gauge('versions_blocked', 'Versions blocked after too many failed reboots.', [
     ['', fleet.blockedVersions.size],
   ]);
-  page.gauge('groups_undeclared', 'Groups that hosts name but no operator has declared.', [
+  page.gauge('groups_undeclared', 'Groups that hosts use but no operator has declared.', [
     ['', found.filter(({ ofGroup }) => firstOf(ofGroup, 'undeclared')).length],
   ]);
   page.gauge(
     'slots',
-    'The number of hosts of the group that may be down at once.',
+    'How many hosts in the group may be down at the same time.',
     ofEach(({ slots }) => slots),
   );
   page.gauge(
     'slots_taken',
-    'Slots in use, by reboots and by hosts that are down.',
+    'Slots in use by rebooting hosts and hosts that are down.',
     ofEach(({ policy, usage }) => usage.taken(policy?.writeOff ?? policyDefaults.writeOff)),
   );
   page.gauge(
@@ -153,12 +152,12 @@ function addFleetMetrics(page: Page, fleet: Fleet, found: readonly Findings[], n
   );
   page.gauge(
     'oldest_waiting_seconds',
-    'The longest time that a host has been waiting; 0 if none is waiting.',
+    'How long the longest-waiting host has been waiting; 0 if none are.',
     counts.map(({ name, oldest }) => [`group="${escaped(name)}"`, (now - oldest) / 1000]),
   );
   page.gauge(
     'breaker_open',
-    'Whether failures have stopped the group.',
+    "Whether failures have halted the group's rollout.",
     ofEach(({ isBreakerOpen }) => Number(isBreakerOpen)),
   );
   page.gauge(
@@ -172,7 +171,7 @@ function addFleetMetrics(page: Page, fleet: Fleet, found: readonly Findings[], n
   page.gauge('unreadable_records', 'Invalid records. No slots are granted while there are any.', [
     ['', fleet.unreadable.size],
   ]);
-  page.gauge('webhooks_failing', 'Webhooks whose last message has not arrived.', [
+  page.gauge('webhooks_failing', 'Webhooks whose most recent notification was not delivered.', [
     ['', fleet.undelivered.size],
   ]);
   page.counter('grants_total', 'Slots granted so far.', [['', fleet.guard.grants]]);
@@ -182,12 +181,12 @@ function addFleetMetrics(page: Page, fleet: Fleet, found: readonly Findings[], n
 function addSilenceMetrics(page: Page, found: readonly Findings[]): void {
   page.gauge(
     'hosts_cannot_tell',
-    'Hosts that cannot tell whether they need a reboot, or ask for none although they run an older kernel.',
+    'Hosts that cannot tell whether they need a reboot, or that run an outdated kernel without requesting one.',
     hostsWith(found, ({ kind, needsPerson }) => needsPerson && doubtKinds.includes(kind)),
   );
   page.gauge(
     'stands_still',
-    'Whether hosts of the group wait, and none can go until somebody acts.',
+    'Whether the group has waiting hosts that cannot reboot until an operator intervenes.',
     found.map(({ group, ofGroup }) => [
       `group="${escaped(group.name)}"`,
       Number(firstOf(ofGroup, 'stands-still') !== undefined),

@@ -20,21 +20,21 @@ export const notifiedKinds: readonly HistoryKind[] = [
   'long wait',
 ];
 
-/** The JSON body of a request to a webhook. */
+/** The JSON body of a webhook request. */
 export interface Notification {
-  /** Unique per message, and unchanged when the message is sent again. */
+  /** Unique to each message, and unchanged when the message is resent. */
   readonly id: string;
   readonly fleet: string;
   readonly kind: HistoryKind;
-  /** A sentence that describes the event. Many chat services display the field `text`. */
+  /** A human-readable description of the event. Many chat services display the `text` field. */
   readonly text: string;
-  /** The time by the clock of the store's members: `2026-03-01T12:00:00.000Z`. */
+  /** The time according to the cluster's clock, such as `2026-03-01T12:00:00.000Z`. */
   readonly at: string;
   readonly by: string;
   readonly host?: string | undefined;
   readonly name?: string | undefined;
   readonly group?: string | undefined;
-  /** The id of the slot. */
+  /** The slot ID. */
   readonly grant?: string | undefined;
   readonly version?: string | undefined;
   readonly reason?: string | undefined;

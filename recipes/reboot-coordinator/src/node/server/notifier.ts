@@ -56,7 +56,7 @@ export class Notifier {
     this.#webhooks = options.urls.map((url) => new Webhook(client, keys, url, settings));
     const elections = new Set(this.#webhooks.map(({ election }) => election));
     if (elections.size < this.#webhooks.length)
-      throw invalid('a webhook is given twice; remove one');
+      throw invalid('the same webhook is specified twice; remove one');
   }
 
   /** Counts since the start of this process. Only `lost` includes the counts of other processes. */

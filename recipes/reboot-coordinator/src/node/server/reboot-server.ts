@@ -239,7 +239,7 @@ function serverOf(tls: RebootServerTls | undefined): Server {
 
 function unusable(error: unknown): Error {
   const why = messageOf(error);
-  return invalid(`the certificate, the key or the client CA is invalid: ${why}`);
+  return invalid(`the certificate, key or client CA is invalid: ${why}`);
 }
 
 /** Responds to a connection that has not sent a valid HTTP request. */
@@ -267,7 +267,7 @@ function addressIn(text: string): Address {
   const address = parseAddress(text);
   if (address !== undefined) return address;
   throw invalid(
-    `${JSON.stringify(text)} is not an address; write one such as 127.0.0.1:3333 or [::1]:3333`,
+    `${JSON.stringify(text)} is not a valid address; expected something like 127.0.0.1:3333 or [::1]:3333`,
   );
 }
 

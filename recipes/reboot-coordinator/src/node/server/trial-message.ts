@@ -40,7 +40,7 @@ export async function tryWebhooks(
   for (const { url, record, fault } of trials) {
     if (fault === undefined) continue;
     await record.failed(fault, hostname());
-    texts.push(`the webhook at ${url.origin} has not accepted a trial message (${fault.why})`);
+    texts.push(`the webhook at ${url.origin} did not accept a test message (${fault.why})`);
   }
   return texts;
 }
@@ -49,7 +49,7 @@ async function postTrial(url: string): Promise<Fault | undefined> {
   const entry = { kind: 'fleet set', at: Date.now(), by: hostname() } as const;
   const message = {
     ...notificationOf('reboot', `reboot.trial/${entry.at}`, entry),
-    text: 'Lockstep will report the reboots of a fleet here',
+    text: 'Test message: Lockstep will post fleet reboot notifications here',
   };
   const late = new LinkedController().abortAfter(systemClock, answerMsMax);
   return late.during((signal) => httpPost(webhookUrl(url), message, signal));

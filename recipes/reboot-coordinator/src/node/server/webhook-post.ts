@@ -3,7 +3,7 @@ import type { Notification } from './notification.ts';
 import { requestByRoute } from './proxied-request.ts';
 import { webhookBody } from './webhook-body.ts';
 
-/** Sends one message. Returns undefined if the receiver has accepted it. Never rejects. */
+/** Sends one message. Returns undefined if the receiver accepted it. Never rejects. */
 export type Post = (
   url: URL,
   message: Notification,

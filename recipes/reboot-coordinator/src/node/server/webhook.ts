@@ -240,7 +240,7 @@ export class Webhook {
     const fault = await this.#post(message, signal);
     if (fault === undefined) return true;
     this.#settings.onTrouble(
-      `notification of "${message.kind}" to ${this.#url.origin} failed: ${fault.why}`,
+      `"${message.kind}" notification to ${this.#url.origin} failed: ${fault.why}`,
     );
     return fault.isPermanent;
   }
@@ -262,10 +262,10 @@ export class Webhook {
       // A store that is away must not make a message arrive twice.
       if (fault.isPermanent || clock.now() >= startedAt + lateMs)
         await this.#record.failed(fault, this.#identity, { signal }).catch(() => {});
-      const where = `notification of "${message.kind}" to ${this.#url.origin}`;
+      const where = `"${message.kind}" notification to ${this.#url.origin}`;
       if (fault.isPermanent) {
         this.#refused++;
-        onTrouble(`${where} was refused and dropped: ${fault.why}`);
+        onTrouble(`${where} was rejected and has been dropped: ${fault.why}`);
         return false;
       }
       if (attempt === 0) onTrouble(`${where} failed and will be retried: ${fault.why}`);
@@ -280,7 +280,8 @@ export class Webhook {
   async #post(message: Notification, signal: AbortSignal): Promise<Fault | undefined> {
     const { timeoutMs, post = httpPost } = this.#settings;
     const ending = new AbortController();
-    const end = (): void => ending.abort(new Error(`no answer within ${durationText(timeoutMs)}`));
+    const end = (): void =>
+      ending.abort(new Error(`no response within ${durationText(timeoutMs)}`));
     const cancelTimer = this.#client.clock.after(timeoutMs, end);
     signal.addEventListener('abort', end);
     try {

@@ -55,11 +55,11 @@ export async function isOwnChoice(root: string, entry: string): Promise<boolean>
 /** Says which kernel GRUB starts after trials have ended. */
 export async function trialsEndedText(root: string): Promise<string> {
   const [bad, next] = [await badFirstKernel(root), await grubKernel(root)];
-  if (bad === undefined) return 'trial boots are off: from now on, GRUB starts the newest kernel';
-  const fact = `trial boots are off, and the kernel ${bad} has failed its trial or was stopped`;
+  if (bad === undefined) return 'trial boots disabled; GRUB will now boot the newest kernel';
+  const fact = `trial boots disabled, but kernel ${bad} failed its trial boot or is blocked`;
   return next === undefined || next === bad
-    ? `${fact}. GRUB starts it all the same: choose another with GRUB_DEFAULT before the next boot`
-    : `${fact}. GRUB starts ${next} until a newer kernel is installed, or you remove ${pinPath} and run update-grub`;
+    ? `${fact}. GRUB will boot it anyway, so select another kernel with GRUB_DEFAULT before the next boot`
+    : `${fact}. GRUB will boot ${next} until a newer kernel is installed, or until you remove ${pinPath} and run update-grub`;
 }
 
 function quoted(text: string): string {

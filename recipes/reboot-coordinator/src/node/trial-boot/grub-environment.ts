@@ -11,7 +11,7 @@ const header = '# GRUB Environment Block\n';
 export async function readEnvironment(path: string): Promise<Variables> {
   const text = await readFile(path, 'latin1');
   if (!text.startsWith(header))
-    throw new Error(`${path} is damaged: run "grub-editenv ${path} create"`);
+    throw new Error(`${path} is corrupt; run "grub-editenv ${path} create"`);
   return variablesIn(text);
 }
 

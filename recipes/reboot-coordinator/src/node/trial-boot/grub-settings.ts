@@ -17,7 +17,7 @@ const settingsPath = '/etc/default/grub.d/zz-lockstep.cfg';
 const settings = `# Written by the Lockstep agent for --trial-boot. "lockstep reboot end-trial-boots" removes this file.
 GRUB_DEFAULT=saved
 GRUB_SAVEDEFAULT=false
-# Without this, the kernel waits for a person after a panic.
+# Without this, the kernel hangs after a panic instead of rebooting.
 case " $GRUB_CMDLINE_LINUX " in
   *" panic="*) ;;
   *) GRUB_CMDLINE_LINUX="$GRUB_CMDLINE_LINUX panic=10" ;;
@@ -43,10 +43,10 @@ export async function whyNoTrials(context: SystemContext): Promise<string | unde
     const obstacle =
       layers.trim().replace(/\s+/g, ', ') || (writableSystems.includes(system) ? '' : system);
     if (obstacle !== '')
-      return `GRUB cannot write ${environmentPath} on ${obstacle}, so it would start a bad kernel again and again`;
+      return `GRUB cannot write ${environmentPath} on ${obstacle}, so it would keep booting a bad kernel`;
     const chosen = defaultIn(await textOf(root, configPath, configBytesMax));
     if (!isOwn && chosen !== '0' && !(await isOwnChoice(root, chosen)))
-      return `GRUB_DEFAULT chooses its kernel (${chosen}), and trials would override that: set it to 0, and run update-grub`;
+      return `GRUB_DEFAULT selects a specific kernel (${chosen}), which trial boots would override; set it to 0 and run update-grub`;
     return undefined;
   } catch (error) {
     return (error as Error).message;
@@ -64,13 +64,17 @@ function isSaved(config: string): boolean {
   return defaultIn(config).includes('saved_entry');
 }
 
-/** Makes GRUB start the running kernel until another one is kept. Does nothing if trials are on. @throws Error */
+/**
+ * Makes GRUB boot the running kernel until another one passes its trial boot. Does nothing if trial
+ * boots are already enabled.
+ * @throws Error
+ */
 export async function switchTrialsOn(context: SystemContext): Promise<boolean> {
   const { root } = context;
   const [path, environment] = [join(root, settingsPath), join(root, environmentPath)];
   if (await areTrialsOn(root)) return false;
   const why = await whyNoTrials(context);
-  if (why !== undefined) throw new Error(`this host cannot boot kernels on trial, because ${why}`);
+  if (why !== undefined) throw new Error(`this host does not support trial boots because ${why}`);
   const running = await runningKernel(root);
   try {
     // First, because it marks the other changes as those of Lockstep.
@@ -79,22 +83,24 @@ export async function switchTrialsOn(context: SystemContext): Promise<boolean> {
     await mkdir(dirname(path), { recursive: true });
     await writeSmallFile(path, settings, 0o644);
     const config = await newConfig(context);
-    if (!isSaved(config)) throw new Error(`a later file beside ${settingsPath} sets GRUB_DEFAULT`);
+    if (!isSaved(config))
+      throw new Error(`a file that is read after ${settingsPath} overrides GRUB_DEFAULT`);
     const entry = entryOf(config, running);
     if (entry === undefined)
-      throw new Error(`the menu of GRUB lacks the running kernel ${running}`);
+      throw new Error(`the running kernel ${running} is missing from the GRUB menu`);
     await changeEnvironment(environment, { saved_entry: entry });
     await replaceConfig(config, context);
     return true;
   } catch (error) {
     await switchTrialsOff(context).catch(() => {});
-    throw new Error(`cannot switch trial boots on: ${(error as Error).message}`, { cause: error });
+    throw new Error(`cannot enable trial boots: ${(error as Error).message}`, { cause: error });
   }
 }
 
 /**
- * Restores the settings, so that GRUB starts the newest kernel, unless that one has failed or was
- * stopped. @returns whether trials were on. @throws Error
+ * Restores the GRUB settings so that the newest kernel boots, unless it has failed or is blocked.
+ * @returns whether trial boots were enabled.
+ * @throws Error
  */
 export async function switchTrialsOff(context: SystemContext): Promise<boolean> {
   const { root } = context;
@@ -114,7 +120,7 @@ export async function switchTrialsOff(context: SystemContext): Promise<boolean> 
 
 async function newConfig(context: SystemContext): Promise<string> {
   const config = await run(['grub-mkconfig'], context);
-  if (!/^\s*linux(?:16|efi)?\s/m.test(config)) throw new Error('grub-mkconfig has found no kernel');
+  if (!/^\s*linux(?:16|efi)?\s/m.test(config)) throw new Error('grub-mkconfig found no kernel');
   return config;
 }
 

@@ -86,7 +86,7 @@ export class GrubTrials implements TrialBoot {
     const { saved_entry: saved, lockstep_trial: trial } = await this.#variables();
     const entry = trial === running ? saved : entryOf(await readConfig(this.#root), running);
     if (await this.#canStart(entry)) return undefined;
-    const which = trial === running ? 'the kernel before this one' : `its kernel ${running}`;
+    const which = trial === running ? 'the previous kernel' : `the running kernel ${running}`;
     return {
       cause: 'no-fallback',
       why: `${which} is no longer installed, so the host cannot fall back to it`,
@@ -107,7 +107,8 @@ export class GrubTrials implements TrialBoot {
         return this.isStopped((await this.#variables()).lockstep_trial) ? noTrial : {};
       const [running, config] = [await runningKernel(this.#root), await readConfig(this.#root)];
       const [saved, next] = [entryOf(config, running), entryOf(config, newest)];
-      if (next === undefined) throw new Error(`the menu of GRUB lacks ${newest}: run update-grub`);
+      if (next === undefined)
+        throw new Error(`${newest} is missing from the GRUB menu; run update-grub`);
       // An operator has ordered the reboot although the running kernel is gone.
       if (saved === undefined) return { ...noTrial, saved_entry: next };
       return { saved_entry: saved, next_entry: next, lockstep_trial: newest };
@@ -125,7 +126,7 @@ export class GrubTrials implements TrialBoot {
     return this.#change(async () => {
       const running = await runningKernel(this.#root);
       const entry = entryOf(await readConfig(this.#root), running);
-      if (entry === undefined) throw new Error(`the menu of GRUB lacks ${running}`);
+      if (entry === undefined) throw new Error(`${running} is missing from the GRUB menu`);
       const { lockstep_newest: kept = running, ...was } = await this.#variables();
       const isNew = compareKernels(running, kept) > 0;
       const isChosen = !isNew && (await this.#canStart(was.saved_entry));

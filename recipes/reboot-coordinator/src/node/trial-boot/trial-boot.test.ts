@@ -81,7 +81,7 @@ test(
       assert.deepEqual([await host.target(t.signal), await boot()], [old, old]);
     }
     const quiet = new LinuxHost({ ...system, trialBoot: true, sources: [commandSource('exit 1')] });
-    assert.match(JSON.stringify(await quiet.needsReboot(t.signal)), /boot loader is set to start/);
+    assert.match(JSON.stringify(await quiet.needsReboot(t.signal)), /boot loader defaults to/);
   },
 );
 
@@ -107,7 +107,7 @@ test('a host stays on the kernel that works while the new one is stopped', onLin
   const need = async () => JSON.stringify(await host.needsReboot(t.signal));
   await switchTrialsOn(system);
   host.holdBack(stopped);
-  const outdated = new RegExp(`"no","outdated":"the kernel ${next} is .*stopped`);
+  const outdated = new RegExp(`"no","outdated":"kernel ${next} is .*blocked`);
   assert.match(await need(), outdated);
   root.write('run/reboot-required');
   assert.match(await need(), new RegExp(`"yes".*"target":"${old}"`), 'a file without a list');
@@ -191,7 +191,10 @@ for (const cause of ['has failed', 'has failed unnoticed', 'is stopped']) {
       await switchTrialsOn(system);
       await switchTrialsOff(system);
       assert.equal(await boot(), old);
-      assert.match(await trialsEndedText(root.path), new RegExp(`${next} has .* starts ${old}`));
+      assert.match(
+        await trialsEndedText(root.path),
+        new RegExp(`${next} failed .* will boot ${old}`),
+      );
     }
     root.write('boot/vmlinuz-6.1.0-100-amd64');
     assert.match(String(execFileSync('grub-mkconfig', { env: root.env })), /^set default="0"/);
@@ -204,7 +207,7 @@ const refusals: Record<string, [(root: FakeRoot) => void, RegExp]> = {
   'another loader': [(root) => root.write('proc/cmdline', 'ro'), /does not boot through GRUB/],
   'a chosen kernel': [
     (root) => root.write('boot/grub/grub.cfg', 'set default="1>1"'),
-    /GRUB_DEFAULT chooses/,
+    /GRUB_DEFAULT selects/,
   ],
 };
 

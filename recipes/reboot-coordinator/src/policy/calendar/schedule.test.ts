@@ -243,9 +243,9 @@ test('a composed schedule never opens when the windows never overlap', () => {
 test('Schedule.of throws with the invalid entry when a calendar is invalid', () => {
   const bad: readonly (readonly [Calendar, string])[] = [
     [{ windows: ['Mon 02:00-04:00', 'Mon 25:00-26:00'] }, 'window "Mon 25:00-26:00": "25:00"'],
-    [{ blackouts: ['Xyz 00:00-24:00'] }, 'blackout "Xyz 00:00-24:00": "Xyz" is not a day'],
-    [{ timeZone: 'Mars/Phobos' }, '"Mars/Phobos" is not a time zone'],
-    [{ windows: ['daily 02:00-04:00 Nowhere'] }, '"Nowhere" is not a time zone'],
+    [{ blackouts: ['Xyz 00:00-24:00'] }, 'blackout "Xyz 00:00-24:00": "Xyz" is not a valid day'],
+    [{ timeZone: 'Mars/Phobos' }, '"Mars/Phobos" is not a valid time zone'],
+    [{ windows: ['daily 02:00-04:00 Nowhere'] }, '"Nowhere" is not a valid time zone'],
   ];
   for (const [calendar, message] of bad) {
     assert.throws(
@@ -259,7 +259,7 @@ test('Schedule.of throws with the invalid entry when a calendar is invalid', () 
 test('a schedule throws RangeError when the time is invalid', () => {
   const schedule = Schedule.of({ windows: ['daily 02:00-04:00'] });
   for (const now of [Number.NaN, Number.POSITIVE_INFINITY, -1, 1e15]) {
-    assert.throws(() => schedule.at(now), { name: 'RangeError', message: /is not a time/ });
+    assert.throws(() => schedule.at(now), { name: 'RangeError', message: /is not a valid time/ });
   }
 });
 

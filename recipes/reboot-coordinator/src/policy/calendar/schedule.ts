@@ -3,20 +3,20 @@ import { Coverage, Recurrence, type Span } from './coverage.ts';
 import { readWindow } from './window.ts';
 import { dayMs, Zone } from './zone-time.ts';
 
-/** Whether reboots may begin at a given time. Times are in milliseconds since 1970. */
+/** Whether reboots may start at a given time. Times are Unix timestamps in milliseconds. */
 export type Opening =
   | {
       readonly isOpen: true;
-      /** When the schedule closes; undefined if not within ten years. */
+      /** When the schedule next closes; undefined if that is more than ten years away. */
       readonly until: number | undefined;
     }
   | {
       readonly isOpen: false;
-      /** `window`: outside of all windows. */
+      /** `window` means that no maintenance window is open. */
       readonly because: 'window' | 'blackout';
-      /** The text of the current blackout (of several, the one that ends last) or the texts of the windows. */
+      /** The current blackout (the one that ends last, if several apply), or else the windows. */
       readonly text: string;
-      /** When the schedule opens; undefined if not within ten years. */
+      /** When the schedule next opens; undefined if that is more than ten years away. */
       readonly opensAt: number | undefined;
     };
 
@@ -74,7 +74,7 @@ export class Schedule {
   at(now: number): Opening {
     if (!(now >= 0 && now <= timeMsMax)) {
       throw new RangeError(
-        `${now} is not a time: it is milliseconds since 1970, up to the year 9000`,
+        `${now} is not a valid time: expected milliseconds since 1970, up to the year 9000`,
       );
     }
     const opening = this.#openingAfter(now);

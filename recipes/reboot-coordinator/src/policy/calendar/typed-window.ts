@@ -54,17 +54,17 @@ function withClockTimes(text: string, what: string): string {
   if (others === text) return text;
   if (/\d:\d|(^|\s)(\d+-|-\d+)(\s|$)/.test(others)) {
     throw new PolicyError(
-      `${what}: one time has am or pm and the other has not; write both as in 02:00-16:00`,
+      `${what}: only one of the times has am or pm; use 24-hour times for both, such as 02:00-16:00`,
     );
   }
   return text.replace(twelveHours, (time: string, hour: string, minute = '00', half = '') => {
     if (Number(hour) === 12) {
       throw new PolicyError(
-        `${what}: ${time} is ambiguous; write 00:00 for midnight, 12:00 for noon`,
+        `${what}: ${time} is ambiguous; use 00:00 for midnight or 12:00 for noon`,
       );
     }
     if (Number(hour) > 12 || Number(hour) === 0) {
-      throw new PolicyError(`${what}: ${time} is not a time; write 00:00 to 24:00`);
+      throw new PolicyError(`${what}: ${time} is not a valid time; use 00:00 to 24:00`);
     }
     const hours = Number(hour) + (half.toLowerCase() === 'p' ? 12 : 0);
     return `${String(hours).padStart(2, '0')}:${minute}`;
@@ -80,7 +80,7 @@ function spanOverDays(firstDay: string, rest: string): readonly string[] | undef
   const name = (day: number): string => (weekdayNames[day % 7] ?? '').slice(0, 3);
   if (first === last) {
     if (minutesOf(to) > minutesOf(from)) return [`${name(first)} ${from}-${to}${zone}`];
-    throw new PolicyError(`window "${firstDay} ${rest}": ends before it begins`);
+    throw new PolicyError(`window "${firstDay} ${rest}": ends before it starts`);
   }
   const between = (last - first + 7) % 7 > 1;
   return [

@@ -70,7 +70,7 @@ export function readWindow(text: string, noun: string): Window {
 
 function read(text: string): Omit<Window, 'text'> {
   // Callers may pass unchecked JSON.
-  if (typeof text !== 'string') throw new PolicyError('is not a string');
+  if (typeof text !== 'string') throw new PolicyError('must be a string');
   const words = text
     .trim()
     .replace(/\s*-\s*/g, '-')
@@ -78,14 +78,15 @@ function read(text: string): Omit<Window, 'text'> {
     .replace(/\s*(,|\.\.)\s*(?!\d+:)/g, '$1')
     .split(/\s+/);
   const hoursAt = words.findIndex((word) => word.includes(':'));
-  if (hoursAt < 0) throw new PolicyError('has no hours; write, for example, Mon..Fri 02:00-04:00');
+  if (hoursAt < 0)
+    throw new PolicyError('missing a time range; expected something like Mon..Fri 02:00-04:00');
   const hours = words[hoursAt] ?? '';
   const isPeriod = /\.\.\d+-/.test(hours);
   const restAt = isPeriod ? hoursAt + 2 : hoursAt + 1;
   const [zone, ...others] = words.slice(restAt);
   if (zone !== undefined && others.length > 0) {
     const extra = JSON.stringify([zone, ...others].join(' '));
-    throw new PolicyError(`unexpected ${extra}: only a time zone may follow the hours`);
+    throw new PolicyError(`unexpected ${extra}: only a time zone may follow the time range`);
   }
   const when = isPeriod
     ? periodOf(words.slice(0, restAt))
@@ -100,23 +101,26 @@ function periodOf(words: readonly string[]): Period {
   const parts = words.flatMap((word) => word.split('..'));
   const [firstDate, firstTime, lastDate, lastTime, ...others] = parts;
   if (!firstDate || !firstTime || !lastDate || !lastTime || others.length > 0) {
-    throw new PolicyError('is not a valid period; write 2026-12-24 18:00 .. 2026-12-27 08:00');
+    throw new PolicyError('invalid period; use the format 2026-12-24 18:00 .. 2026-12-27 08:00');
   }
   const from = dateOf(firstDate) * dayMs + timeOf(firstTime);
   const to = dateOf(lastDate) * dayMs + timeOf(lastTime);
-  if (to < from) throw new PolicyError('ends before it begins');
-  if (to === from) throw new PolicyError('is empty: it begins and ends at the same time');
+  if (to < from) throw new PolicyError('ends before it starts');
+  if (to === from) throw new PolicyError('starts and ends at the same time');
   return { from, to };
 }
 
 function hoursOf(days: readonly string[], hours: string): Hours {
   const [begin, end, ...others] = hours.split('-');
   if (!begin || !end || others.length > 0) {
-    throw new PolicyError(`${JSON.stringify(hours)} is not a time span; write 02:00-04:00`);
+    throw new PolicyError(
+      `${JSON.stringify(hours)} is not a valid time range; use the format 02:00-04:00`,
+    );
   }
   const [from, to] = [timeOf(begin), timeOf(end)];
-  if (from === dayMs) throw new PolicyError('begins at 24:00; write 00:00 and the next day');
-  if (from === to) throw new PolicyError(`${hours} is empty; write 00:00-24:00 for whole days`);
+  if (from === dayMs) throw new PolicyError('cannot start at 24:00; use 00:00 on the next day');
+  if (from === to)
+    throw new PolicyError(`${hours} is an empty range; use 00:00-24:00 for a whole day`);
   return { days: daysOf(days), from, to: to < from ? to + dayMs : to };
 }
 
@@ -124,7 +128,7 @@ function timeOf(text: string): number {
   const [, hour, minute] = /^(\d{1,2}):(\d{2})$/.exec(text) ?? [];
   const time = Number(hour) * hourMs + Number(minute) * minuteMs;
   if (!(time <= dayMs) || Number(minute) > 59) {
-    throw new PolicyError(`${JSON.stringify(text)} is not a time; write 00:00 to 24:00`);
+    throw new PolicyError(`${JSON.stringify(text)} is not a valid time; use 00:00 to 24:00`);
   }
   return time;
 }
@@ -132,11 +136,11 @@ function timeOf(text: string): number {
 function daysOf(words: readonly string[]): Days {
   const [first, second, third] = words;
   if (first === undefined) {
-    throw new PolicyError('has no days; write daily before the hours for every day');
+    throw new PolicyError('missing the days; for every day, put "daily" before the time range');
   }
   if (third !== undefined) {
     throw new PolicyError(
-      `${JSON.stringify(words.join(' '))} is not a list of days; separate days by commas, such as Mon,Tue`,
+      `${JSON.stringify(words.join(' '))} is not a valid list of days; separate days with commas, as in Mon,Tue`,
     );
   }
   if (first.toLowerCase() === 'day') return { every: 'month', dates: datesOfMonth(second) };
@@ -161,7 +165,7 @@ function weekdayOf(text: string): number {
   const weekday = Math.max(shortNames.findIndex(isIt), weekdayNames.findIndex(isIt));
   if (weekday >= 0) return weekday;
   throw new PolicyError(
-    `${JSON.stringify(text)} is not a day; write one of ${weekdayList}, or daily, or day 1 for a date of each month`,
+    `${JSON.stringify(text)} is not a valid day; use one of ${weekdayList}, "daily", or a day of the month such as "day 1"`,
   );
 }
 
@@ -170,17 +174,20 @@ function ordinalsOf(list: string): Ordinal[] {
     const ordinal = ordinals.indexOf(text.toLowerCase());
     if (ordinal >= 0) return ordinal === 5 ? 'last' : ordinal + 1;
     throw new PolicyError(
-      `${JSON.stringify(text)} is not one of ${ordinals.join(', ')}; separate several days by commas, such as Mon,Tue`,
+      `${JSON.stringify(text)} is not one of ${ordinals.join(', ')}; to list several days, separate them with commas, as in Mon,Tue`,
     );
   });
 }
 
 function datesOfMonth(list: string | undefined): Ordinal[] {
-  if (list === undefined) throw new PolicyError('has no date after "day"; write day 1 or day last');
+  if (list === undefined)
+    throw new PolicyError(
+      'missing a day of the month after "day"; use "day 1" or "day last", for example',
+    );
   return list.split(',').flatMap((item): Ordinal[] => {
     if (item.toLowerCase() === 'last') return ['last'];
     const [from, to] = endsOf(item, dateOfMonth);
-    if (to < from) throw new PolicyError(`${item} ends before it begins`);
+    if (to < from) throw new PolicyError(`${item} ends before it starts`);
     return Array.from({ length: to - from + 1 }, (_, at) => from + at);
   });
 }
@@ -189,13 +196,13 @@ function dateOfMonth(text: string): number {
   const date = /^\d{1,2}$/.test(text) ? Number(text) : 0;
   if (date >= 1 && date <= 31) return date;
   throw new PolicyError(
-    `${JSON.stringify(text)} is not a date of a month; write 1 to 31, or last alone`,
+    `${JSON.stringify(text)} is not a valid day of the month; use 1 to 31, or "last" on its own`,
   );
 }
 
 function datesBetween(item: string): Days {
   const [first, last] = endsOf(item, dateOf);
-  if (last < first) throw new PolicyError(`${item} ends before it begins`);
+  if (last < first) throw new PolicyError(`${item} ends before it starts`);
   return { first, last };
 }
 
@@ -204,7 +211,7 @@ function dateOf(text: string): Day {
   const at = Date.UTC(Number(year), Number(month) - 1, Number(date));
   // `Date.UTC` converts 02-30 to 03-02. Years before 1970 are typing errors.
   if (at >= 0 && new Date(at).toISOString().startsWith(text)) return at / dayMs;
-  throw new PolicyError(`${JSON.stringify(text)} is not a date; write it as 2026-12-24`);
+  throw new PolicyError(`${JSON.stringify(text)} is not a valid date; use the format 2026-12-24`);
 }
 
 /** Parses `a..b`; `a` alone means `a..a`. */
@@ -212,6 +219,6 @@ function endsOf<T>(item: string, read: (text: string) => T): readonly [from: T, 
   const [from = '', to = from, ...others] = item.split('..');
   if (others.length === 0) return [read(from), read(to)];
   throw new PolicyError(
-    `${JSON.stringify(item)} is not a range; write a first and a last day, such as Mon..Fri`,
+    `${JSON.stringify(item)} is not a valid range; specify a first and last day, such as Mon..Fri`,
   );
 }

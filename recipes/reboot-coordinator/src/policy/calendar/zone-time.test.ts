@@ -81,7 +81,9 @@ test('Zone.named returns one instance for any case of the name, and throws when 
       () => Zone.named(name),
       (error) =>
         error instanceof PolicyError &&
-        error.message.includes(`${JSON.stringify(name)} is not a time zone: write an IANA name`),
+        error.message.includes(
+          `${JSON.stringify(name)} is not a valid time zone; use an IANA name`,
+        ),
       name,
     );
   }

@@ -36,7 +36,7 @@ const summerTimeZones: ReadonlyMap<string, string> = new Map([
 export function summerTimeWarning(name: string): string | undefined {
   const better = summerTimeZones.get(name.toUpperCase());
   if (better === undefined) return undefined;
-  return `the time zone ${name} has no summer time; write ${better} if its clocks should apply`;
+  return `time zone ${name} does not observe daylight saving time; use ${better} to follow local time`;
 }
 
 /**
@@ -58,7 +58,7 @@ export class Zone {
 
   private constructor(name: string) {
     const known = summerTimeZones.get(name.toUpperCase());
-    const unknown = `${JSON.stringify(name)} is not a time zone: write ${known ?? 'an IANA name, such as Europe/Berlin or UTC'}`;
+    const unknown = `${JSON.stringify(name)} is not a valid time zone; use ${known ?? 'an IANA name, such as Europe/Berlin or UTC'}`;
     // Some JavaScript engines accept offsets such as +02:00, others do not.
     if (!/^[A-Za-z]/.test(name)) throw new PolicyError(unknown);
     try {

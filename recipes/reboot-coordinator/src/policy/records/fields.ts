@@ -49,7 +49,7 @@ export function reader<Value>(what: string, fields: FieldsOf<Value> | Fields): R
     try {
       value = JSON.parse(json);
     } catch {
-      throw new PolicyError(`the ${what} is not JSON`);
+      throw new PolicyError(`the ${what} is not valid JSON`);
     }
     if (!isObject(value)) throw new PolicyError(`the ${what} is not a JSON object`);
     const name = invalidField(fields, value);

@@ -12,7 +12,10 @@ test('labels are parsed at the first =, and a host needs all of them', () => {
 
 test('a label without a value, a label with spaces in its name and a repeated label are refused', () => {
   for (const text of ['rack', 'rack=', '=r7', 'a rack=r7']) {
-    assert.throws(() => parseLabels([text]), /is not a label; use NAME=VALUE/, text);
+    assert.throws(() => parseLabels([text]), /is not a valid label; use NAME=VALUE/, text);
   }
-  assert.throws(() => parseLabels(['rack=r7', 'rack=r8']), /the label rack is given twice/);
+  assert.throws(
+    () => parseLabels(['rack=r7', 'rack=r8']),
+    /label rack is specified more than once/,
+  );
 });

@@ -1,6 +1,6 @@
 import { PolicyError } from '../fault.ts';
 
-/** Labels of a host, such as `rack: r7`, by which an operator selects hosts. */
+/** Host labels, such as `rack: r7`, which operators use to select hosts. */
 export type Labels = Readonly<Record<string, string>>;
 
 /** Parses `rack=r7` texts. @throws PolicyError for an invalid label or two values of one label. */
@@ -9,9 +9,9 @@ export function parseLabels(texts: readonly string[]): Labels {
   for (const text of texts) {
     const [, name, value] = /^([\w./-]{1,63})=(.{1,256})$/.exec(text) ?? [];
     if (name === undefined || value === undefined) {
-      throw new PolicyError(`"${text}" is not a label; use NAME=VALUE, such as rack=r7`);
+      throw new PolicyError(`"${text}" is not a valid label; use NAME=VALUE, such as rack=r7`);
     }
-    if (labels.has(name)) throw new PolicyError(`the label ${name} is given twice`);
+    if (labels.has(name)) throw new PolicyError(`label ${name} is specified more than once`);
     labels.set(name, value);
   }
   return Object.fromEntries(labels);

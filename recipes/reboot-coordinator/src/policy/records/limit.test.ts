@@ -13,9 +13,9 @@ test('parseLimit accepts a number or a percentage of hosts', () => {
 
 test('parseLimit throws with an example when a limit is invalid', () => {
   const bad: readonly (readonly [string | number, RegExp])[] = [
-    [0, /invalid limit 0: .*to stop a group, pause it/],
-    ['0', /to stop a group, pause it/],
-    ['0%', /invalid limit "0%": .*to stop a group, pause it/],
+    [0, /invalid limit 0: .*to stop all reboots in a group, pause it/],
+    ['0', /to stop all reboots in a group, pause it/],
+    ['0%', /invalid limit "0%": .*to stop all reboots in a group, pause it/],
     [-1, /minimum is 1/],
     ['-20%', /minimum is 1/],
     [1.5, /whole number/],

@@ -12,7 +12,8 @@ export function parseLimit(text: string | number): Limit {
   if (!Number.isSafeInteger(value)) {
     throw faultOf(text, 'use a whole number of hosts, such as 2, or a percentage, such as 20%');
   }
-  if (value === 0) throw faultOf(text, 'the minimum is 1; to stop a group, pause it');
+  if (value === 0)
+    throw faultOf(text, 'the minimum is 1; to stop all reboots in a group, pause it instead');
   if (value < 0) throw faultOf(text, 'the minimum is 1');
   if (unit !== '%') return { count: value };
   if (value > 100) throw faultOf(text, 'the maximum is 100%');

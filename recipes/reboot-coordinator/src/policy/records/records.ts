@@ -24,74 +24,104 @@ export type HostState = (typeof hostStates)[number];
 export interface RebootRequest {
   readonly at: number;
   /**
-   * The revision by which the queue is sorted. Default: the revision of the record, which was last written with the
-   * request.
+   * The revision that determines the host's place in the queue. Defaults to the record's own
+   * revision.
    */
   readonly place?: number | undefined;
-  /** The cause, as text: `/run/reboot-required: linux-image-6.1`. */
+  /** Why the host needs a reboot, for example `/run/reboot-required: linux-image-6.1`. */
   readonly reason: string;
-  /** Set if the reason of a source begins like that of an operator's order. */
+  /** Set if the reason came from a source but has the same prefix as an operator's request. */
   readonly isOfSource?: boolean | undefined;
   /** The version that the host will run after the reboot, if known. */
   readonly target?: string | undefined;
-  /** Why the target is not known, although the host should know it. */
+  /** Why the host failed to determine its target version. */
   readonly targetFault?: string | undefined;
-  /** The updates that the host installs with the slot, as `name=version`. Its target is known only afterwards. */
+  /**
+   * The updates to install while holding the slot, as `name=version`. The target version is only
+   * known afterward.
+   */
   readonly packages?: readonly string[] | undefined;
-  /** Whether the host gets a slot only when no other host of its group waits or holds one. */
+  /** Whether the host must wait until no other host in its group holds or is waiting for a slot. */
   readonly isLast?: boolean | undefined;
   /**
-   * Whether a client waits for the slot. False for a FleetLock client that has disconnected; the host keeps its place
-   * in the queue.
+   * Whether a client is waiting for the slot. False if a FleetLock client has disconnected; the
+   * host keeps its place in the queue.
    */
   readonly isAsking: boolean;
-  /** The earliest time of the next grant. Set when the host returns a slot, so that other hosts go first. */
+  /**
+   * The earliest time at which the host can get another slot. Set when it returns a slot, so that
+   * other hosts go first.
+   */
   readonly notBefore?: number | undefined;
   /** Why the host returned its last slot. */
   readonly gaveBack?: string | undefined;
-  /** The {@link Verdict.suspects} of the last attempt. */
+  /** The {@link Verdict.suspects} from the last attempt. */
   readonly suspects?: readonly string[] | undefined;
 }
 
-/** The second decision about a slot, which the coordinator makes after the drain. */
+/** The coordinator's final decision on a reboot, made after the drain. */
 export interface Verdict {
   readonly at: number;
   /** Why the host must not reboot; undefined if it may. */
   readonly whyNot?: string | undefined;
-  /** The groups whose hosts all turned red during the drain, and why conditions were not met. The drain may be the cause. */
+  /**
+   * Failures that the drain itself may have caused: unmet conditions, and groups whose hosts all
+   * became unhealthy.
+   */
   readonly suspects?: readonly string[] | undefined;
 }
 
-/** A granted slot. Each step of the host names the `id`, so that a delayed step of an earlier grant is refused. */
+/**
+ * A granted slot. Every step includes the `id`, so a delayed step from an earlier grant is
+ * rejected.
+ */
 export interface Grant {
   readonly id: string;
   readonly at: number;
-  /** The deadline to begin draining. A slot that is unused at that time is released. */
+  /** The deadline for starting the drain. A slot that is still unused by then is released. */
   readonly startBy: number;
-  /** The deadline to begin the reboot: the end of the window. */
+  /** The deadline for starting the reboot, which is the end of the maintenance window. */
   readonly rebootBy?: number | undefined;
-  /** The boot id at the time of the grant. A different one proves that the host has rebooted. */
+  /** The boot ID when the slot was granted. A different ID proves that the host has rebooted. */
   readonly bootId?: string | undefined;
   readonly version?: string | undefined;
-  /** Whether the checks were red before the reboot. A failure then says nothing about the update. */
+  /**
+   * Whether the checks were already failing before the reboot, in which case a failure is not
+   * blamed on the update.
+   */
   readonly wasRed?: boolean | undefined;
-  /** Whether the agent must wait for a verdict after the drain. Coordinators before 1.1 give none. */
+  /**
+   * Whether the agent must wait for a verdict after the drain. Coordinators older than 1.1 do not
+   * issue verdicts.
+   */
   readonly needsVerdict?: boolean | undefined;
-  /** Set by the agent to ask for the verdict. `isRed`: whether the checks of the drained host fail. */
+  /**
+   * Set by the agent to request the verdict. `isRed` is true if the drained host's checks are
+   * failing.
+   */
   readonly drained?: { readonly at: number; readonly isRed: boolean } | undefined;
-  /** Without `drained`, the verdict calls off a drain that still waits. Agents before 1.3 ignore that. */
+  /**
+   * If `drained` is unset, a verdict cancels the drain in progress. Agents older than 1.3 ignore
+   * this.
+   */
   readonly verdict?: Verdict | undefined;
-  /** The services that ran before the drain, and must run after the reboot. */
+  /** The services that were running before the drain and must be running after the reboot. */
   readonly services?: readonly string[] | undefined;
-  /** The backends of balancers that the host leaves to others. */
+  /** The load balancer backends in which other hosts must take over for this one. */
   readonly backends?: readonly string[] | undefined;
-  /** The packages whose installation has begun with this slot. */
+  /** The packages that the host has started installing under this slot. */
   readonly installed?: readonly string[] | undefined;
-  /** Set during that installation. Versions before 1.2 take it for a part of the drain. */
+  /** Set while the installation is running. Versions before 1.2 treat it as part of the drain. */
   readonly isInstalling?: boolean | undefined;
-  /** Set after a kernel has failed its trial, until the host is back in service. The state is `failed` meanwhile. */
+  /**
+   * Set from a failed trial boot until the host is back in service. The state is `failed` during
+   * that time.
+   */
   readonly isFallingBack?: boolean | undefined;
-  /** Set while the drain waits, at most until that time. `isRed`: whether the host's checks fail. */
+  /**
+   * Set while the drain is waiting, with the deadline in `until`. `isRed` is true if the host's
+   * checks are failing.
+   */
   readonly wait?:
     | { readonly what: string; readonly until: number; readonly isRed?: boolean | undefined }
     | undefined;
@@ -105,8 +135,9 @@ export interface Failure {
 }
 
 /**
- * `in-use`: a drained host gets requests. `no-fallback`: the kernel to which a trial would return is missing.
- * `only-balancer`: the site is down while the host reboots; this holds back no installation.
+ * `in-use`: a drained host is still receiving requests. `no-fallback`: the kernel that a trial boot
+ * would fall back to is missing. `only-balancer`: rebooting the host would take the site down;
+ * installations are still allowed.
  */
 export type ObstacleCause =
   | 'installing'
@@ -117,32 +148,38 @@ export type ObstacleCause =
   | 'no-fallback'
   | 'only-balancer';
 
-/** `unanswered`: the sources still run. `outdated`: they ask for no reboot, although the host has a newer version installed. */
+/**
+ * `unanswered`: the sources are still running. `outdated`: no source requests a reboot, even though
+ * a newer version is installed.
+ */
 export type DoubtCause = ObstacleCause | 'unanswered' | 'outdated';
 
-/** A machine whose agent was refused, because it could be a clone of the host. */
+/** A machine whose agent was rejected because it may be a clone of the host. */
 export interface RefusedMachine {
-  /** When the machine was refused first. */
+  /** When the machine was first rejected. */
   readonly at: number;
   /** How the machine differs from the host. */
   readonly why: string;
   readonly bootId: string;
   readonly credential?: string | undefined;
   readonly hardware?: string | undefined;
-  /** Set for a clone, which runs beside the host: its own name, and when its agent last tried to register. */
+  /**
+   * Set for a clone running alongside the host: the clone's name, and when its agent last tried to
+   * register.
+   */
   readonly clone?: { readonly name: string; readonly seenAt: number } | undefined;
 }
 
 /**
- * `hosts/<id>`. A host has one record, whatever its group. Each write compares the revision of the record. Decisions use
- * the decoded form, `RegisteredHost`.
+ * Stored at `hosts/<id>`. Each host has a single record regardless of its group, and every write is
+ * conditional on the record's revision. Decisions use the decoded form, `RegisteredHost`.
  */
 export interface HostRecord {
   readonly id: string;
   readonly group: string;
   /** A rack or an availability zone. */
   readonly zone?: string | undefined;
-  /** The display name. Default: the id. */
+  /** The display name. Defaults to the ID. */
   readonly name?: string | undefined;
   readonly labels?: Labels | undefined;
   readonly via: 'agent' | 'fleetlock';
@@ -151,63 +188,85 @@ export interface HostRecord {
   readonly since: number;
   readonly bootId?: string | undefined;
   readonly version?: string | undefined;
-  /** The running version, and since when the host is green on it. Agents before 1.2 write the time of the boot. */
+  /**
+   * The running version, and the time since which the host has been healthy on it. Agents older
+   * than 1.2 write the boot time.
+   */
   readonly running?: { readonly version: string; readonly since: number } | undefined;
-  /** A hash of a secret that only this machine has, to detect a cloned machine with the same id. */
+  /** A hash of a secret unique to this machine, used to detect clones with the same ID. */
   readonly credential?: string | undefined;
-  /** A hash of the hardware's id, which a cloned machine does not share. */
+  /** A hash of the hardware ID, which differs on a cloned machine. */
   readonly hardware?: string | undefined;
   /** The name of the store member that runs on the host. */
   readonly member?: string | undefined;
   readonly request?: RebootRequest | undefined;
-  /** Present exactly while the host holds a slot. */
+  /** Present only while the host holds a slot. */
   readonly grant?: Grant | undefined;
-  /** For an `overdue` host: the state in which the deadline passed. */
+  /** For an `overdue` host, the state it was in when the deadline passed. */
   readonly overdueIn?: HostState | undefined;
-  /**
-   * Set for a host that may still be drained although it has lost its slot, until the agent has undrained it.
-   */
+  /** Set if the host lost its slot but may still be drained. Cleared once the agent undrains it. */
   readonly isDrained?: boolean | undefined;
-  /** When another machine with this id was refused. Removed when the agent of this host starts, unless a clone lives. */
+  /**
+   * When another machine with this ID was rejected. Cleared when this host's agent starts, unless a
+   * clone is still running.
+   */
   readonly refusedAt?: number | undefined;
   /**
-   * The machines that were refused, the newest last, which an operator can confirm. Only valid if the newest was refused at
-   * `refusedAt`: agents of 0.1.0 do not write this field.
+   * The rejected machines that an operator can confirm, newest last. Valid only if the newest was
+   * rejected at `refusedAt`, because 0.1.0 agents do not write this field.
    */
   readonly refused?: readonly RefusedMachine[] | undefined;
-  /** For a FleetLock host: when its client last asked for a slot. Missing before 1.2. */
+  /** For a FleetLock host, when its client last requested a slot. Added in 1.2. */
   readonly seenAt?: number | undefined;
-  /** When the agent was stopped for good. The coordinator then removes the host. */
+  /** When the agent was stopped permanently. The coordinator later removes the host. */
   readonly leftAt?: number | undefined;
-  /** When the agent was stopped in order during the canary time. Its silence then blames no update. */
+  /**
+   * When the agent shut down gracefully during the canary period, so that its absence is not blamed
+   * on the update.
+   */
   readonly stoppedAt?: number | undefined;
-  /** When the coordinator found the agent disconnected, if the group removes such hosts after a time. */
+  /**
+   * When the coordinator noticed that the agent was disconnected. Set only if the group removes
+   * such hosts automatically.
+   */
   readonly lostAt?: number | undefined;
-  /** Why the checks are red. A host without a slot then uses up one. */
+  /** Why the checks are failing. An unhealthy host counts against the limit even without a slot. */
   readonly unfit?: string | undefined;
-  /** When the checks turned red. Missing for agents before 1.1. */
+  /** When the checks started failing. Not written by agents older than 1.1. */
   readonly unfitSince?: number | undefined;
   /**
-   * Set if the checks pass, and `unfit` says why the balancers are not known to send requests.
-   * `returning` is expected to end by itself. Missing before 1.3.
+   * Set if the checks pass but the host may be out of rotation, as `unfit` explains. `returning` is
+   * expected to resolve without intervention. Added in 1.3.
    */
   readonly unfitCause?: 'balancer' | 'returning' | undefined;
-  /** The session of the agent in which the checks were green for the soak time. In any other session, the host is down. */
+  /**
+   * The agent session in which the checks passed for the soak period. In any other session, the
+   * host counts as down.
+   */
   readonly provenIn?: string | undefined;
   /**
-   * The session in which the host is asked to run its checks once more. To ask, `provenIn` is removed: agents of 1.0 then
-   * answer, too.
+   * The session in which the host was asked to rerun its checks. `provenIn` is removed at the same
+   * time, so that 1.0 agents respond too.
    */
   readonly askedIn?: string | undefined;
-  /** Why the host is not known to be patched, besides a request. `cause` is missing if a source fails, and before 1.2. */
+  /**
+   * Why the host may be unpatched, apart from a pending request. `cause` is absent if a source is
+   * failing, and before 1.2.
+   */
   readonly unknownNeed?:
     | { readonly since: number; readonly why: string; readonly cause?: DoubtCause | undefined }
     | undefined;
-  /** When the host was last back in service after a reboot for an update. Missing before 1.2. */
+  /** When the host last returned to service after rebooting for an update. Added in 1.2. */
   readonly updatedAt?: number | undefined;
-  /** The packages of the last installation inside a slot that has succeeded, and when the host was back in service. */
+  /**
+   * The packages from the last successful installation under a slot, and when the host returned to
+   * service.
+   */
   readonly installed?: { readonly at: number; readonly packages: readonly string[] } | undefined;
-  /** Set during the host's canary time: the update that it tries, for how long, and since when its checks fail. Missing before 1.3. */
+  /**
+   * Set during the host's canary period: the update under test, the length of the period, and when
+   * its checks started failing. Added in 1.3.
+   */
   readonly trying?:
     | {
         readonly version: string;
@@ -216,15 +275,21 @@ export interface HostRecord {
         readonly redSince?: number | undefined;
       }
     | undefined;
-  /** The services that must keep running: in the canary time, and after a failed one until the host is repaired. */
+  /**
+   * The services that must stay running during the canary period or, if it fails, until the host is
+   * repaired.
+   */
   readonly services?: readonly string[] | undefined;
-  /** For how long the host was green on the versions of earlier boots, the newest version first. */
+  /** How long the host was healthy on each previously booted version, newest first. */
   readonly earlier?: readonly { readonly version: string; readonly ms: number }[] | undefined;
-  /** The failure of the last reboot. Removed by the next grant. */
+  /** Why the last reboot failed. Cleared by the next grant. */
   readonly failure?: Failure | undefined;
   /** The number of consecutive reboots for the same cause. */
   readonly loop?: { readonly cause: string; readonly boots: number } | undefined;
-  /** The reboots within a day from `since` that brought no other version, whatever their causes. */
+  /**
+   * The number of reboots within a day of `since` that did not change the version, regardless of
+   * cause.
+   */
   readonly repeats?: { readonly since: number; readonly boots: number } | undefined;
 }
 
@@ -248,40 +313,59 @@ export interface AliveRecord {
 }
 
 /**
- * `pauses/fleet`, `pauses/groups/<name>`, `pauses/hosts/<id>`, `pauses/versions/<version>`, and `now/<id>` for an order to
- * reboot now.
+ * An operator's pause or reboot request. Pauses are stored at `pauses/fleet`,
+ * `pauses/groups/<name>`, `pauses/hosts/<id>` and `pauses/versions/<version>`, and reboot requests
+ * at `now/<id>`.
  */
 export interface Order {
   readonly by: string;
   readonly reason: string;
   readonly at: number;
-  /** When the coordinator ends the order. Default: it lasts until an operator resumes. */
+  /** When it expires. By default, it lasts until an operator resumes. */
   readonly until?: number | undefined;
-  /** For an order to reboot now: whether the host may reboot outside of the windows. */
+  /** For a reboot request, whether the host may reboot outside the maintenance windows. */
   readonly ignoresWindows?: boolean | undefined;
-  /** For an order to reboot now: whether the host was red. It then goes although other hosts are down, too. */
+  /**
+   * For a reboot request, whether the host was unhealthy. If so, it reboots even while other hosts
+   * are down.
+   */
   readonly isForRedHost?: boolean | undefined;
-  /** For an order to reboot now: whether all hosts of the group got it. They then keep their usual order. */
+  /**
+   * For a reboot request, whether it applies to the whole group. If so, the hosts keep their usual
+   * order.
+   */
   readonly isForGroup?: boolean | undefined;
 }
 
-/** `failures/<group>/<id>`. Counted by the group's breaker and against the version, until the breaker is reset or a week is over. */
+/**
+ * Stored at `failures/<group>/<id>`. Counts against the group's circuit breaker and the version for
+ * a week, or until the breaker is reset.
+ */
 export interface FailureRecord extends Failure {
   readonly host: string;
   readonly group: string;
-  /** Set for a reboot without a slot after an update. Each crash counts, but the failed reboots of a host count once. */
+  /**
+   * Set for an unplanned reboot after an update. Every crash counts, whereas a host's failed
+   * reboots count only once.
+   */
   readonly isCrash?: boolean | undefined;
-  /** Set if a kernel has failed its trial. That stops the version at once, but not the group: the host has repaired itself. */
+  /**
+   * Set if a kernel failed its trial boot. This blocks the version immediately but does not halt
+   * the group, because the host has recovered.
+   */
   readonly isFallback?: boolean | undefined;
-  /** The packages that the host has installed. A stop of the version holds them back. */
+  /** The packages that the host installed. They are held back if the version is blocked. */
   readonly packages?: readonly string[] | undefined;
 }
 
-/** Why a group or a version is stopped. A stop lasts until a person ends it. `breakers/<group>` is such a record. */
+/**
+ * Why a group's rollout is halted or a version is blocked. Lasts until an operator resumes it. For
+ * a group, stored at `breakers/<group>`.
+ */
 export interface Stop {
   readonly at: number;
   readonly reason: string;
-  /** The first failures that have caused the stop. Missing before 1.2. */
+  /** The first few failures that caused it. Added in 1.2. */
   readonly failures?: readonly FailureRecord[] | undefined;
 }
 
@@ -356,7 +440,7 @@ export interface HistoryEntry {
   /** An operator's name, `agent`, `coordinator` or `fleetlock`. */
   readonly by: string;
   readonly host?: string | undefined;
-  /** The display name of the host. */
+  /** The host's display name. */
   readonly name?: string | undefined;
   readonly group?: string | undefined;
   readonly grant?: string | undefined;

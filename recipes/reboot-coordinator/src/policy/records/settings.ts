@@ -2,85 +2,113 @@
 
 import type { Order } from './records.ts';
 
-/** A number of hosts, or a percentage of the registered hosts, rounded down but at least one. */
+/**
+ * A number of hosts, or a percentage of the registered hosts (rounded down, with a minimum of one).
+ */
 export type Limit = { readonly count: number } | { readonly percent: number };
 
-/** When reboots may begin. `parseWindow` describes the format of the entries. */
+/** When reboots may start. See `parseWindow` for the format of windows and blackouts. */
 export interface Calendar {
   /** Default: always. */
   readonly windows?: readonly string[] | undefined;
-  /** Times at which no reboot may begin; they override the windows. */
+  /** Periods during which no reboot may start, even inside a window. */
   readonly blackouts?: readonly string[] | undefined;
-  /** The IANA time zone of entries without a time zone. Default UTC. */
+  /** The IANA time zone for windows and blackouts that do not specify one. Default UTC. */
   readonly timeZone?: string | undefined;
 }
 
-/** `groups/<name>`. Times are in milliseconds. The table {@link groupRows} has the defaults. */
+/**
+ * A group's policy, stored at `groups/<name>`. Durations are in milliseconds. See {@link groupRows}
+ * for the defaults.
+ */
 export interface GroupPolicy extends Calendar {
   readonly limit: Limit;
   /** The minimum time between a grant or release and the next grant. */
   readonly gapMs?: number | undefined;
-  /** How long all checks of a host must be green before its slot is released. */
+  /** How long a host's checks must keep passing before its slot is released. */
   readonly soakMs?: number | undefined;
-  /** The time after the grant within which the host must begin to drain. */
+  /** How long a host has to start draining after it is granted a slot. */
   readonly startWithinMs?: number | undefined;
   /**
-   * The time after which a host becomes overdue that does not come back from its reboot, does not pass its checks, or is
-   * disconnected while it drains.
+   * How long before a host is marked overdue if it does not come back from its reboot, fails its
+   * checks, or disconnects while draining.
    */
   readonly overdueAfterMs?: number | undefined;
-  /** The number of failed hosts that opens the breaker, which stops the group until an operator resumes it. */
+  /**
+   * The number of failed hosts that trips the circuit breaker, which halts the group's rollout
+   * until an operator resumes it.
+   */
   readonly breakAfter?: number | undefined;
-  /** The number of failed, overdue or disconnected hosts that do not use up a slot. */
+  /** The number of failed, overdue or disconnected hosts that do not count against the limit. */
   readonly writeOff?: number | undefined;
-  /** The time after which a host without a slot is removed whose agent is disconnected. */
+  /**
+   * How long an agent can stay disconnected before its host is removed. Hosts that hold a slot are
+   * never removed.
+   */
   readonly decommissionAfterMs?: number | undefined;
-  /** The number of reboots in vain, for the same cause or within a day, after which the host is quarantined. */
+  /**
+   * The number of ineffective reboots, for the same cause or within one day, after which a host is
+   * quarantined.
+   */
   readonly bootsMax?: number | undefined;
-  /** A group that must try an update before the hosts of this group get it. In the group itself, the first host tries it. */
+  /**
+   * The group that tests each update before this group gets it. If a group is its own canary, its
+   * first host tests the update.
+   */
   readonly canary?: string | undefined;
   /** How long the canary group must run the version. */
   readonly canaryForMs?: number | undefined;
-  /** Groups with a higher priority get slots first when the fleet's limits allow only some. */
+  /** Higher-priority groups get slots first when they compete for a fleet-wide limit. */
   readonly priority?: number | undefined;
-  /** Checks that each host must pass after its reboot, in addition to the checks of its agent. */
+  /** Checks that each host must pass after rebooting, in addition to its agent's own checks. */
   readonly checks?: readonly string[] | undefined;
-  /** Checks that must pass before each grant and after each drain, run by the coordinator. */
+  /**
+   * Checks that the coordinator runs before each grant and after each drain. All of them must pass.
+   */
   readonly conditions?: readonly string[] | undefined;
-  /** The URLs of HAProxy's statistics pages. A host is up only while each page shows that it serves. */
+  /** HAProxy stats page URLs. A host counts as up only while every page shows it in rotation. */
   readonly balancers?: readonly string[] | undefined;
-  /** The SHA-256, in hexadecimal, of the token that FleetLock clients of this group must send. */
+  /** The hex-encoded SHA-256 hash of the token that this group's FleetLock clients must send. */
   readonly tokenSha256?: string | undefined;
-  /** Until the end of this order, hosts may reboot outside of the windows, too. */
+  /** Allows hosts to reboot outside the maintenance windows until it expires. */
   readonly opened?: Order | undefined;
-  /** The count of a limit that no person has confirmed. It counts as 1 while the group has fewer agents. */
+  /**
+   * A limit that no operator has confirmed yet. It is treated as 1 while the group has fewer agents
+   * than that.
+   */
   readonly unconfirmedCount?: number | undefined;
-  /** Whether `unconfirmedCount` also counts as 1 if the group has just as many agents. Missing before 1.2. */
+  /**
+   * Whether `unconfirmedCount` is also treated as 1 when the group has exactly that many agents.
+   * Added in 1.2.
+   */
   readonly keepsOneUp?: boolean | undefined;
   readonly past?: PastLimits | undefined;
 }
 
-/** `fleet`: limits and windows that apply in addition to those of the groups. */
+/** Stored at `fleet`. Limits and windows that apply on top of each group's own. */
 export interface FleetPolicy extends Calendar {
   readonly limit?: Limit | undefined;
-  /** The limit of each zone. */
+  /** The limit for each zone. */
   readonly zoneLimit?: Limit | undefined;
   readonly gapMs?: number | undefined;
-  /** The number of hosts that failed with one version, across all groups, that blocks the version. */
+  /** The number of hosts, across all groups, that must fail on a version before it is blocked. */
   readonly breakAfter?: number | undefined;
   readonly writeOff?: number | undefined;
-  /** Checks that must pass before each grant and after each drain, run by the coordinator. */
+  /**
+   * Checks that the coordinator runs before each grant and after each drain. All of them must pass.
+   */
   readonly conditions?: readonly string[] | undefined;
   readonly past?: PastLimits | undefined;
 }
 
 /**
- * The limits before an order raised them. Until `until`, only one host more than these permit goes down, so that the
- * order can be taken back. Without `limit`, the group was not declared, or the fleet had no limit.
+ * The limits that applied before an operator raised them. Until `until`, they can be exceeded by
+ * only one host, which leaves time to undo the change. `limit` is absent if the group was
+ * undeclared or the fleet had no limit.
  */
 export interface PastLimits {
   readonly by: string;
-  /** How many slots the fleet had granted before the order. */
+  /** How many slots the fleet had granted before the change. */
   readonly grants: number;
   readonly until: number;
   readonly limit?: Limit | undefined;
@@ -186,19 +214,19 @@ type RowsOf<Policy> = {
 const calendarRows = {
   windows: {
     kind: 'windows',
-    help: 'time in which reboots may begin',
+    help: 'maintenance window in which reboots may start',
     unset: 'always',
     remove: 'allow reboots at any time',
   },
   blackouts: {
     kind: 'windows',
-    help: 'time in which no reboot may begin, not even in a window',
+    help: 'period in which no reboot may start, even inside a window',
     unset: 'never',
     remove: 'remove the blackouts',
   },
   timeZone: {
     kind: 'zone',
-    help: 'time zone of windows without one: Europe/Berlin',
+    help: 'default time zone for windows, such as Europe/Berlin',
     default: 'UTC',
   },
 } as const satisfies RowsOf<Calendar>;
@@ -211,7 +239,7 @@ const conditionsRow = {
 
 const writeOffRow = {
   kind: 'count',
-  help: 'number of lost hosts that do not use a slot',
+  help: 'number of failed or unreachable hosts that do not count against the limit',
   default: policyDefaults.writeOff,
 } as const satisfies SettingRow;
 
@@ -220,27 +248,27 @@ export const groupRows = {
   ...calendarRows,
   gapMs: {
     kind: 'duration',
-    help: 'time from a grant or release of a slot to the next grant: 5m',
+    help: 'minimum delay between granting or releasing a slot and the next grant, such as 5m',
     default: policyDefaults.gapMs,
   },
   soakMs: {
     kind: 'duration',
-    help: 'time for which checks must pass after a reboot',
+    help: 'how long checks must keep passing after a reboot',
     default: policyDefaults.soakMs,
   },
   startWithinMs: {
     kind: 'duration',
-    help: 'time after which an unused slot is released',
+    help: 'how long before an unused slot is released',
     default: policyDefaults.startWithinMs,
   },
   overdueAfterMs: {
     kind: 'duration',
-    help: 'time after the reboot command at which a host that is not back has failed',
+    help: 'how long a host has to come back after the reboot command before it counts as failed',
     default: policyDefaults.overdueAfterMs,
   },
   breakAfter: {
     kind: 'count',
-    help: 'number of failed hosts that stop the group until "resume"; 0 disables this',
+    help: 'number of failed hosts that halts the rollout until "resume"; 0 disables this',
     default: policyDefaults.breakAfter,
     zero: 'never',
     unit: 'failures',
@@ -248,22 +276,22 @@ export const groupRows = {
   writeOff: writeOffRow,
   decommissionAfterMs: {
     kind: 'duration',
-    help: 'time after which a disconnected host without a slot is removed',
+    help: 'how long before a disconnected host without a slot is removed',
     default: 'never',
     remove: 'do not remove disconnected hosts',
     least: 1,
   },
   bootsMax: {
     kind: 'count',
-    help: 'reboots for the same cause after which a host is quarantined',
+    help: 'number of reboots for the same cause before a host is quarantined',
     label: 'boots at most',
     default: policyDefaults.bootsMax,
     least: 1,
   },
   canary: {
     kind: 'group',
-    help: 'group that must run a version before the hosts of this group reboot into it',
-    remove: 'do not wait for another group',
+    help: "group that must run a version before this group's hosts reboot into it",
+    remove: 'do not wait for a canary group',
   },
   canaryForMs: {
     kind: 'duration',
@@ -272,24 +300,24 @@ export const groupRows = {
   },
   priority: {
     kind: 'integer',
-    help: 'groups with a higher priority reboot first if a limit is shared',
+    help: 'higher-priority groups reboot first when they share a limit',
     default: 0,
   },
   checks: {
     kind: 'checks',
     help: 'check that must pass after a reboot',
-    unset: 'none beside those of the agents',
-    remove: 'remove the checks of the group',
+    unset: 'agent checks only',
+    remove: "remove the group's checks",
   },
   conditions: conditionsRow,
   balancers: {
     kind: 'pages',
-    help: "URL of HAProxy's statistics page, at which the agents read whether their hosts serve",
-    remove: 'read no statistics page',
+    help: "URL of HAProxy's stats page, where agents check whether their hosts are in rotation",
+    remove: 'do not read any stats page',
   },
   tokenSha256: {
     kind: 'token',
-    help: 'file with the token that FleetLock clients must send',
+    help: 'file containing the token that FleetLock clients must send',
     remove: 'remove the token',
   },
 } as const satisfies RowsOf<GroupPolicy>;
@@ -298,18 +326,18 @@ export const groupRows = {
 export const fleetRows = {
   limit: {
     kind: 'limit',
-    help: 'how many hosts of the fleet may be down: 5, or 10%',
+    help: 'how many hosts may be down across the fleet: 5, or 10%',
     remove: 'remove the limit',
   },
   zoneLimit: {
     kind: 'limit',
-    help: 'how many hosts of each zone (rack or region) may be down',
-    remove: 'remove the limit for zones',
+    help: 'how many hosts may be down in each zone (rack or region)',
+    remove: 'remove the per-zone limit',
   },
   ...calendarRows,
   gapMs: {
     kind: 'duration',
-    help: 'time from a grant or release of a slot to the next grant, in all groups',
+    help: 'minimum delay between granting or releasing a slot and the next grant, across all groups',
     default: policyDefaults.gapMs,
   },
   breakAfter: {

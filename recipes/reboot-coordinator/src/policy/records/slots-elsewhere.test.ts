@@ -70,37 +70,37 @@ test('readSlotsElsewhere throws with the invalid key when a file is invalid', ()
   const key = (group: string): string => `${root}/groups/${group}/semaphore`;
   const dump = (pairs: Readonly<Record<string, unknown>>): string => JSON.stringify(pairs);
   const rows: readonly (readonly [text: string, says: RegExp])[] = [
-    ['', /^the file is not JSON: /],
+    ['', /^the file is not valid JSON: /],
     ['7', /^the file is neither a semaphore nor an etcd dump/],
-    [one(1, []), /^the file contains a single semaphore: name its group with --group NAME$/],
-    ['{}', /^the file has no key of a locksmith semaphore \(.*\), only an empty list of keys$/],
+    [one(1, []), /^the file contains a single semaphore; specify its group with --group NAME$/],
+    ['{}', /^the file contains no locksmith semaphore keys \(.*\), only an empty list of keys$/],
     ['{"a":"1"}', /only 1 other key$/],
     ['{"header":{}}', /only an empty list of keys$/],
-    [dump({ [key('web')]: 'x' }), /^coreos\.com\/.*\/web\/semaphore is not JSON: /],
+    [dump({ [key('web')]: 'x' }), /^coreos\.com\/.*\/web\/semaphore is not valid JSON: /],
     [dump({ [key('web')]: '[]' }), /web\/semaphore is not a JSON object$/],
     [dump({ [key('web')]: '{"semaphore":1}' }), /: "max" must be a whole number, not nothing$/],
     [dump({ [key('web')]: '{"max":1.5}' }), /not 1\.5$/],
-    [dump({ [key('web')]: '{"max":1,"holders":"a"}' }), /has holders that are not a list: "a"$/],
-    [dump({ [key('web')]: '{"max":1,"holders":[""]}' }), /has a holder that is not an id .*: ""$/],
-    [dump({ [key('web')]: '{"max":1,"holders":[7]}' }), /has a holder that is not an id .*: 7$/],
-    [dump({ [key('web')]: one(2, ['a', 'a']) }), /has the duplicate holder "a"$/],
+    [dump({ [key('web')]: '{"max":1,"holders":"a"}' }), /holders must be a list, not "a"$/],
+    [dump({ [key('web')]: '{"max":1,"holders":[""]}' }), /each holder must be an ID .*, not ""$/],
+    [dump({ [key('web')]: '{"max":1,"holders":[7]}' }), /each holder must be an ID .*, not 7$/],
+    [dump({ [key('web')]: one(2, ['a', 'a']) }), /lists holder "a" twice$/],
     [
       dump({ [key('a')]: one(1, ['x']), [key('b')]: one(1, ['x']) }),
-      /^"x" holds slots of both a and b/,
+      /^"x" holds slots in both a and b/,
     ],
     [
       dump({ [`${root}/semaphore`]: one(1, []) }),
-      /^the group without a name must be renamed .*: --group-map =NAME$/,
+      /^the unnamed group needs a name .*; rename it with --group-map =NAME$/,
     ],
     [
       dump({ [key('a+b')]: one(1, []) }),
-      /^the group "a b" must be renamed .*: --group-map a b=NAME$/,
+      /^group "a b" needs a name .*; rename it with --group-map a b=NAME$/,
     ],
     [
       '{"kvs":[{"key":"_"}]}',
-      /^the dump has a key or value that is not UTF-8 text in base64: "_"$/,
+      /^the dump has a key or value that is not base64-encoded UTF-8: "_"$/,
     ],
-    ['{"kvs":[{}]}', /^the dump has an entry without a key and a value in base64: \{\}$/],
+    ['{"kvs":[{}]}', /^the dump has an entry without a base64-encoded key and value: \{\}$/],
     ['[{"value":"x"}]', /^the dump has a node without a key/],
     ['[7]', /^the dump has an invalid node: 7$/],
   ];
@@ -113,9 +113,9 @@ test('readSlotsElsewhere throws with the invalid key when a file is invalid', ()
   }
   const two = dump({ [key('a')]: one(1, []), [key('b')]: one(1, []) });
   assert.throws(() => readSlotsElsewhere('locksmith', two, { names: new Map([['a', 'b']]) }), {
-    message: 'both "a" and "b" map to the group b: rename one with --group-map',
+    message: 'both "a" and "b" map to group b; rename one with --group-map',
   });
   assert.throws(() => readSlotsElsewhere('locksmith', two, { group: 'web' }), {
-    message: /^--group is only for a file with a single semaphore/,
+    message: /^--group only applies to a file with a single semaphore/,
   });
 });

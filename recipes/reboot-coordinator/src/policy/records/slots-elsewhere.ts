@@ -61,14 +61,14 @@ export function readSlotsElsewhere(
   if (isOne) {
     if (group === undefined) {
       throw new PolicyError(
-        'the file contains a single semaphore: name its group with --group NAME',
+        'the file contains a single semaphore; specify its group with --group NAME',
       );
     }
     return [checkedGroup(from, { source: group, value, where: 'the file' }, names)];
   }
   if (group !== undefined) {
     throw new PolicyError(
-      '--group is only for a file with a single semaphore; the keys of this file name the groups',
+      "--group only applies to a file with a single semaphore; this file's keys already include the group names",
     );
   }
   const found = keysOf(value);
@@ -81,7 +81,7 @@ export function readSlotsElsewhere(
   if (groups.length === 0) {
     const other = found.length === 1 ? '1 other key' : `${found.length} other keys`;
     throw new PolicyError(
-      `the file has no key of a ${from} semaphore (${layouts[from].place}...), only ${found.length === 0 ? 'an empty list of keys' : other}`,
+      `the file contains no ${from} semaphore keys (${layouts[from].place}...), only ${found.length === 0 ? 'an empty list of keys' : other}`,
     );
   }
   requireOneSlotEach(groups);
@@ -101,9 +101,9 @@ function checkedGroup(
 ): GroupElsewhere {
   const group = names.get(source) ?? source;
   if (!groupPattern.test(group)) {
-    const what = source === '' ? 'the group without a name' : `the group ${quoted(source)}`;
+    const what = source === '' ? 'the unnamed group' : `group ${quoted(source)}`;
     throw new PolicyError(
-      `${what} must be renamed to 1 to 64 letters, digits, ".", "_" and "-": --group-map ${source}=NAME`,
+      `${what} needs a name of 1 to 64 letters, digits, ".", "_" and "-"; rename it with --group-map ${source}=NAME`,
     );
   }
   const semaphore = typeof value === 'string' ? parsed(value, where) : value;
@@ -119,17 +119,17 @@ function checkedGroup(
 function holdersIn(value: unknown, where: string): readonly string[] {
   if (value === null || value === undefined) return [];
   if (!Array.isArray(value)) {
-    throw new PolicyError(`${where} has holders that are not a list: ${quoted(value)}`);
+    throw new PolicyError(`${where}: holders must be a list, not ${quoted(value)}`);
   }
   const ids = value.map((id: unknown) => {
     if (typeof id === 'string' && id.trim() !== '' && id.length <= holderCharactersMax) return id;
     throw new PolicyError(
-      `${where} has a holder that is not an id of 1 to ${holderCharactersMax} characters: ${quoted(id)}`,
+      `${where}: each holder must be an ID of 1 to ${holderCharactersMax} characters, not ${quoted(id)}`,
     );
   });
   const twice = ids.find((id, at) => ids.indexOf(id) !== at);
   if (twice === undefined) return ids;
-  throw new PolicyError(`${where} has the duplicate holder ${quoted(twice)}`);
+  throw new PolicyError(`${where} lists holder ${quoted(twice)} twice`);
 }
 
 /** @throws PolicyError when two groups get the same name, or a host holds two slots: a host has only one record. */
@@ -140,7 +140,7 @@ function requireOneSlotEach(groups: readonly GroupElsewhere[]): void {
     const other = named.get(group);
     if (other !== undefined) {
       throw new PolicyError(
-        `both ${quoted(other)} and ${quoted(source)} map to the group ${group}: rename one with --group-map`,
+        `both ${quoted(other)} and ${quoted(source)} map to group ${group}; rename one with --group-map`,
       );
     }
     named.set(group, source);
@@ -148,7 +148,7 @@ function requireOneSlotEach(groups: readonly GroupElsewhere[]): void {
       const before = seen.get(id);
       if (before !== undefined) {
         throw new PolicyError(
-          `${quoted(id)} holds slots of both ${before} and ${group}: release one of them first`,
+          `${quoted(id)} holds slots in both ${before} and ${group}; release one of them first`,
         );
       }
       seen.set(id, group);
@@ -160,7 +160,7 @@ function keysOf(value: unknown): KeyAndValue[] {
   if (Array.isArray(value)) return value.flatMap(keysOfNode);
   if (!isObject(value)) {
     throw new PolicyError(
-      'the file is neither a semaphore nor an etcd dump: it is not a JSON object',
+      'the file is neither a semaphore nor an etcd dump: expected a JSON object',
     );
   }
   const { kvs, node } = value;
@@ -188,7 +188,9 @@ function keyOfBase64(kv: unknown): KeyAndValue {
     const { key, value = '' } = kv;
     if (typeof value === 'string') return { key: textOf(key), value: textOf(value) };
   }
-  throw new PolicyError(`the dump has an entry without a key and a value in base64: ${quoted(kv)}`);
+  throw new PolicyError(
+    `the dump has an entry without a base64-encoded key and value: ${quoted(kv)}`,
+  );
 }
 
 function textOf(base64: string): string {
@@ -197,7 +199,7 @@ function textOf(base64: string): string {
     return new TextDecoder('utf-8', { fatal: true }).decode(bytes);
   } catch {
     throw new PolicyError(
-      `the dump has a key or value that is not UTF-8 text in base64: ${quoted(base64)}`,
+      `the dump has a key or value that is not base64-encoded UTF-8: ${quoted(base64)}`,
     );
   }
 }
@@ -215,7 +217,7 @@ function parsed(text: string, where: string): unknown {
   try {
     return JSON.parse(text);
   } catch (error) {
-    throw new PolicyError(`${where} is not JSON: ${(error as Error).message}`);
+    throw new PolicyError(`${where} is not valid JSON: ${(error as Error).message}`);
   }
 }
 

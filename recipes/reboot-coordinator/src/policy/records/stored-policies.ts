@@ -68,7 +68,7 @@ function policyFields(rows: Rows): Fields {
   return { ...Object.fromEntries(fields), past: optional(pastLimits) };
 }
 
-const readStoredGroup: Reader<GroupPolicy> = reader('policy of the group', {
+const readStoredGroup: Reader<GroupPolicy> = reader('group policy', {
   ...policyFields(groupRows),
   limit,
   opened: optional(record(order)),
@@ -90,7 +90,4 @@ export function readGroup(text: string): GroupPolicy {
   return past !== undefined && past.until >= heldBackForOld.until ? others : policy;
 }
 
-export const readFleet: Reader<FleetPolicy> = reader(
-  'policy of the fleet',
-  policyFields(fleetRows),
-);
+export const readFleet: Reader<FleetPolicy> = reader('fleet policy', policyFields(fleetRows));

@@ -145,13 +145,13 @@ const host: FieldsOf<HostRecord> = {
   loop: optional(record({ cause: anyText, boots: count })),
   repeats: optional(record({ since: time, boots: count })),
 };
-export const readHost: Reader<HostRecord> = reader('record of the host', host);
+export const readHost: Reader<HostRecord> = reader('host record', host);
 
 /** Reads the record under the key of this host. @throws PolicyError, also for that of another host. */
 export function readHostOf(id: string, json: string): HostRecord {
   const found = readHost(json);
   if (found.id === id) return found;
-  throw new PolicyError(`the record of the host has another id: ${JSON.stringify(found.id)}`);
+  throw new PolicyError(`the host record has a different ID: ${JSON.stringify(found.id)}`);
 }
 
 const alive: FieldsOf<AliveRecord> = {
@@ -164,7 +164,7 @@ const alive: FieldsOf<AliveRecord> = {
   refusesCommands: optional(flag),
   askedBy: optional(word()),
 };
-export const readAlive: Reader<AliveRecord> = reader('session record of the agent', alive);
+export const readAlive: Reader<AliveRecord> = reader('agent session record', alive);
 
 export const order: FieldsOf<Order> = {
   by: text,
@@ -210,7 +210,7 @@ const unmet: FieldsOf<UnmetCondition> = {
   at: time,
   why: text,
 };
-export const readUnmet: Reader<UnmetCondition> = reader('result of the conditions', unmet);
+export const readUnmet: Reader<UnmetCondition> = reader('condition result', unmet);
 
 const undelivered: FieldsOf<Undelivered> = {
   to: text,
@@ -219,7 +219,7 @@ const undelivered: FieldsOf<Undelivered> = {
   why: anyText,
   isDropped: flag,
 };
-export const readUndelivered: Reader<Undelivered> = reader('state of the webhook', undelivered);
+export const readUndelivered: Reader<Undelivered> = reader('webhook state', undelivered);
 
 const entry: FieldsOf<HistoryEntry> = {
   kind: word(),
@@ -232,4 +232,4 @@ const entry: FieldsOf<HistoryEntry> = {
   version: optional(anyText),
   reason: optional(anyText),
 };
-export const readEntry: Reader<HistoryEntry> = reader('row of the history', entry);
+export const readEntry: Reader<HistoryEntry> = reader('history entry', entry);

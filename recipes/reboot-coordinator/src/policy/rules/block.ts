@@ -2,7 +2,7 @@ import { localTimeText } from '../calendar/shown-time.ts';
 import { type Order, orderText } from '../records/records.ts';
 import { waitersText } from '../sentences.ts';
 
-/** The kind of a block. Also a metric label, so the set must stay small. */
+/** The kind of block. Also used as a metric label, so the set must stay small. */
 export type BlockKind =
   | 'unreadable'
   | 'clock'
@@ -26,12 +26,15 @@ export type BlockKind =
   | 'behind'
   | 'next';
 
-/** A reason why a slot is not granted. `until` is set if the reason expires by itself or is checked again then. */
+/**
+ * A reason why a slot is not being granted. `until` is when the reason expires or will be
+ * rechecked, if known.
+ */
 export interface Block {
   readonly kind: BlockKind;
   readonly message: string;
   readonly until?: number | undefined;
-  /** Whether the reason lasts until somebody repairs something or gives an order. Not set for a pause. */
+  /** Whether the block lasts until an operator intervenes. Not set for a pause. */
   readonly isLasting?: true | undefined;
 }
 
@@ -39,14 +42,14 @@ export function lasting(kind: BlockKind, message: string): Block {
   return { kind, message, isLasting: true };
 }
 
-/** `db-1 has failed on 6.1.0-32, so db-2 and db-3 wait`. Any other reason may end with its cure, and comes last. */
+/** `db-1 has failed on 6.1.0-32, so db-2 and db-3 are waiting`. Any other reason may end with its cure, and comes last. */
 export function waitSentence(
   names: readonly string[],
   { kind, message, isLasting }: Block,
 ): string {
   const isLimit = kind === 'full' || kind === 'zone_full' || kind === 'fleet_full';
   const who = waitersText(names);
-  return isLimit && isLasting ? `${message}, so ${who}` : `${who}, because ${message}`;
+  return isLimit && isLasting ? `${message}, so ${who}` : `${who} because ${message}`;
 }
 
 /** An operator can order a host to reboot although its windows are closed. */
@@ -58,12 +61,12 @@ export function isOfWindows({ kind }: Block): boolean {
 export function pausedBlock(what: string, order: Order, scope: string, timeZone: string): Block {
   const { until } = order;
   const end = until === undefined ? '' : `, until ${localTimeText(until, timeZone)}`;
-  const message = `${what} is paused by ${orderText(order)}${end}; lockstep reboot resume ${scope}`;
+  const message = `${what} is paused by ${orderText(order)}${end}; to continue, run lockstep reboot resume ${scope}`;
   return { kind: 'paused', message };
 }
 
 export const noCoordinator: Block = {
   kind: 'no_coordinator',
   message:
-    'no coordinator runs: the agents elect one within a minute; if not, read their log, or start an agent without --no-coordinate, or "lockstep reboot serve"',
+    'no coordinator is running; the agents should elect one within a minute. If they do not, check their logs, start an agent without --no-coordinate, or run "lockstep reboot serve"',
 };

@@ -48,13 +48,13 @@ function headStart(what: TrialCase, askedAt: number): Block | undefined {
   const { group, canary, forMs, now } = what;
   const until = askedAt + Math.min(forMs, policyDefaults.headStartMsMax);
   if (canary === group.name || now >= until) return undefined;
-  return waits(`the group ${canary} may get the update too, and would try it first`, until);
+  return waits(`canary group ${canary} may also get this update and would test it first`, until);
 }
 
 function unknownTarget(canary: string): Block {
   return lasting(
     'canary',
-    `its next version is unknown, so it cannot wait for the group ${canary}: its agent finds no kernel, and needs --target-command; FleetLock reports no versions`,
+    `its next version is unknown, so it cannot follow canary group ${canary} (an agent that finds no kernel needs --target-command, and FleetLock clients do not report versions)`,
   );
 }
 
@@ -73,14 +73,14 @@ function versionBlock(what: TrialCase, target: string): Block | undefined {
   if (hasPassed && (down === undefined || canary === group.name)) return undefined;
   if (down !== undefined) return downBlock(down);
   if (Number.isFinite(since))
-    return waits(`the group ${canary} still tries ${target}`, since + forMs);
+    return waits(`canary group ${canary} is still testing ${target}`, since + forMs);
   const coming = hosts.filter(({ phase }) => requestOf(phase)?.target === target);
   if (canary === group.name)
     return behind(
       [...running, ...coming].find(({ phase }) => isHolding(phase)),
       target,
     );
-  const message = `no host of the group ${canary} runs ${target} yet`;
+  const message = `no host in canary group ${canary} is running ${target} yet`;
   return coming.length > 0 ? waits(message) : lasting('canary', message);
 }
 
@@ -138,7 +138,7 @@ function lastUpdates(
       undefined,
     );
   if (trying !== undefined) {
-    const message = `${nameOf(trying)} still tries an update`;
+    const message = `${nameOf(trying)} is still in its canary period`;
     const isLost = useOf(trying) === 'lost';
     return { passed, block: isLost ? downBlock(trying) : waits(message, endOf(trying)) };
   }
@@ -176,13 +176,13 @@ function waits(message: string, until?: number): Block {
 function behind(first: FleetHost | undefined, update: string): Block | undefined {
   if (first === undefined) return undefined;
   const isLost = useOf(first) === 'lost';
-  return isLost ? downBlock(first) : waits(`${nameOf(first)} tries ${update} first`);
+  return isLost ? downBlock(first) : waits(`${nameOf(first)} is the canary for ${update}`);
 }
 
 function downBlock(host: FleetHost): Block {
   const { health, phase, record } = host;
   const why = health.kind === 'red' && !isHolding(phase) ? ` (${health.why})` : '';
-  const message = `in the group ${record.group}, the canary ${downSentence([host])}${why}`;
+  const message = `in group ${record.group}, canary ${downSentence([host])}${why}`;
   // A host that has left is removed without a person.
   return hasLeft(host) ? { kind: 'canary', message } : lasting('canary', message);
 }

@@ -234,7 +234,7 @@ export function reasonsIn(fleet: Fleet, group: FleetGroup, what: Circumstances):
       const blocks = blocksOf({ ...what, fleet, group, host, ignored, trials }, 'grant', known);
       const before = (positions.get(record.id) ?? 1) - 1;
       if (before > 0) {
-        const message = `${before} ${before === 1 ? 'host is' : 'hosts are'} before it in the group`;
+        const message = `${before} ${before === 1 ? 'host is' : 'hosts are'} ahead of it in the queue`;
         blocks.push({ kind: 'behind', message });
       }
       if (blocks.length > 0) return blocks;

@@ -19,15 +19,16 @@ export function unreadableRecords({ fleet }: FleetCase): Block[] {
 
 function unreadableCure({ keys }: FleetState, key: string): string {
   const what = keys.read(key);
-  if (what?.kind === 'host') return `lockstep reboot decommission ${what.host}`;
-  if (what?.kind === 'group') return `lockstep reboot groups set ${what.group} --limit 1`;
-  return `correct it, or lockstep del ${key}`;
+  if (what?.kind === 'host') return `to remove it, run: lockstep reboot decommission ${what.host}`;
+  if (what?.kind === 'group')
+    return `to replace it, run: lockstep reboot groups set ${what.group} --limit 1`;
+  return `fix it, or delete it with: lockstep del ${key}`;
 }
 
 export function undeclared({ group }: GroupCase): Block | undefined {
   if (group.policy !== undefined) return undefined;
   const cure = `lockstep reboot groups set ${group.name} --limit 1`;
-  return lasting('undeclared_group', `${group.title} is not declared: ${cure}`);
+  return lasting('undeclared_group', `${group.title} is not declared; to declare it, run: ${cure}`);
 }
 
 export function pausedFleet({ fleet: { paused: order, policy } }: FleetCase): Block | undefined {
@@ -47,9 +48,9 @@ export function closedWindow({ fleet, group, now }: GroupCase): Block | undefine
   const { opensAt } = both;
   const when =
     opensAt === undefined
-      ? 'does not open within ten years: change the windows'
+      ? 'will not open in the next ten years; change its windows'
       : `opens at ${localTimeText(opensAt, shownTimeZone([group.policy, fleet.policy]))}`;
-  const message = `${both.because === 'blackout' ? 'there is a blackout' : 'it is outside of its windows'} (${both.text}), and the group ${when}`;
+  const message = `${both.because === 'blackout' ? 'a blackout is in effect' : 'the maintenance window is closed'} (${both.text}); the group ${when}`;
   if (opensAt === undefined) return lasting('window_closed', message);
   return { kind: 'window_closed', message, until: opensAt };
 }
@@ -60,14 +61,16 @@ export function wrongClock({ fleet, group, now, clockFault }: GroupCase): Block 
   const hasCalendar = [fleet.policy, group.policy].some(
     ({ windows = [], blackouts = [] }) => windows.length + blackouts.length > 0,
   );
-  return hasCalendar ? lasting('clock', `its windows cannot open: ${clockFault}`) : undefined;
+  return hasCalendar
+    ? lasting('clock', `its maintenance windows cannot be evaluated: ${clockFault}`)
+    : undefined;
 }
 
 export function openBreaker({ fleet, group, now }: GroupCase): Block | undefined {
   if (group.policy === undefined || !group.isBreakerOpen) return undefined;
   const stop = group.breaker ?? stopFor(group.failures.values(), now);
   const cure = groupCure(fleet, group.name, stop);
-  const message = `${group.title} is stopped, since ${stopReason(fleet, stop)}; ${cure}`;
+  const message = `the rollout in ${group.title} is halted: ${stopReason(fleet, stop)}; ${cure}`;
   return lasting('breaker_open', message);
 }
 
@@ -87,7 +90,11 @@ function paceBlock(
 ): Block | undefined {
   const until = Math.max(grantedAt, releasedAt) + gapMs;
   if (gapMs === 0 || now >= until) return undefined;
-  return { kind: 'gap', message: `${what} keeps a gap of ${gapMs / 1000} s between hosts`, until };
+  return {
+    kind: 'gap',
+    message: `${what} requires a gap of ${gapMs / 1000} s between hosts`,
+    until,
+  };
 }
 
 /** The conditions of a group may no longer be met after the drain of a host, so the next one waits for it. */
@@ -96,7 +103,7 @@ export function drainUnderWay({ group: { policy, holders } }: GroupCase): Block 
   for (const host of holders.values()) {
     const state = stateOf(host.phase);
     if (state !== 'granted' && state !== 'draining') continue;
-    const message = `the conditions are checked again when ${nameOf(host)} has drained`;
+    const message = `the conditions will be rechecked once ${nameOf(host)} has drained`;
     return { kind: 'condition', message };
   }
   return undefined;

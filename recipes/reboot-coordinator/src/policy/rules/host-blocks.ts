@@ -35,7 +35,7 @@ export function paused(what: OwnCase): Block | undefined {
 export function quarantined({ host: { record }, group }: OwnCase): Block | undefined {
   if (!isQuarantined(record, group.policy?.bootsMax)) return undefined;
   const { why, cure } = loopTexts(record);
-  return lasting('quarantined', `it is stopped, since ${why}; ${cure}`);
+  return lasting('quarantined', `it is quarantined: ${why}; ${cure}`);
 }
 
 export function stoppedTarget(what: OwnCase): Block[] | undefined {
@@ -52,7 +52,7 @@ export function stoppedPackages({ fleet, host }: OwnCase): Block | undefined {
     const stopped = new Set(packagesOf(stop));
     const held = packages.filter((one) => stopped.has(one));
     if (held.length === 0) continue;
-    const message = `the update to ${packagesText(held)} is stopped, since ${stopReason(fleet, stop, version)}; ${stopCure(version)}`;
+    const message = `the update to ${packagesText(held)} is blocked: ${stopReason(fleet, stop, version)}; ${stopCure(version)}`;
     return lasting('version_blocked', message);
   }
   return undefined;
@@ -69,7 +69,7 @@ export function versionBlocks(fleet: FleetState, version: string, timeZone: stri
   }
   if (fleet.blockedVersions.has(version)) {
     const reason = stopReason(fleet, fleet.versions.stopOf(version, 0), version);
-    const message = `version ${version} is stopped, since ${reason}; ${stopCure(version)}`;
+    const message = `version ${version} is blocked: ${reason}; ${stopCure(version)}`;
     blocks.push(lasting('version_blocked', message));
   }
   return blocks;
@@ -81,7 +81,7 @@ export function unknownTarget({ fleet, host }: OwnCase): Block | undefined {
   if (fault === undefined) return undefined;
   const [version] = [...fleet.pausedVersions.keys(), ...fleet.blockedVersions];
   if (version === undefined) return undefined;
-  const message = `its next version may be ${version}, which no host may reboot into; its target command fails: ${fault}`;
+  const message = `its next version could be ${version}, which is paused or blocked, and its target command is failing: ${fault}`;
   // Not of the kind `version_blocked`, which needs no further message to an operator.
   return lasting('condition', message);
 }
@@ -89,15 +89,19 @@ export function unknownTarget({ fleet, host }: OwnCase): Block | undefined {
 export function disconnected({ host, group }: OwnCase): Block | undefined {
   const { via } = host.record;
   if (isConnected(host)) return undefined;
-  if (via !== 'agent') return { kind: 'absent', message: 'it does not ask at the moment' };
+  if (via !== 'agent')
+    return { kind: 'absent', message: 'its FleetLock client is not currently requesting a slot' };
   const removalAt = removalTimeOf(host, group.policy);
   if (removalAt !== undefined) {
     // With `until`, the host would be queued at that time.
     const time = localTimeText(removalAt, 'UTC');
-    return { kind: 'absent', message: `its agent has stopped; the host is removed at ${time}` };
+    return {
+      kind: 'absent',
+      message: `its agent has stopped; the host will be removed at ${time}`,
+    };
   }
-  const cure = `start it, or if the host is gone, lockstep reboot decommission ${hostWord(host.record)}`;
-  return lasting('absent', `its agent is not connected: ${cure}`);
+  const cure = `start the agent, or if the host is gone, run: lockstep reboot decommission ${hostWord(host.record)}`;
+  return lasting('absent', `its agent is not connected; ${cure}`);
 }
 
 export function unproven({ host, group }: OwnCase): Block | undefined {
@@ -106,7 +110,7 @@ export function unproven({ host, group }: OwnCase): Block | undefined {
 
 export function unprovenText(policy: GroupPolicy | undefined): string {
   const seconds = (policy?.soakMs ?? policyDefaults.soakMs) / 1000;
-  return `its agent has just started, and its checks must be green for ${seconds} s first`;
+  return `its agent has just started, and its checks must first pass for ${seconds} s`;
 }
 
 /** Somebody may be at work on a host whose checks are red, so only a person decides that it reboots. */
@@ -114,8 +118,8 @@ export function red({ host: { health, ordered, record } }: OwnCase): Block | und
   if (health.kind !== 'red' || ordered !== undefined) return undefined;
   if (health.cause === 'returning') return { kind: 'later', message: health.why };
   if (health.cause === 'balancer') return lasting('red', health.why);
-  const cure = `repair it, or if a reboot is the repair, lockstep reboot now ${hostWord(record)}`;
-  return lasting('red', `a check is red (${health.why}): ${cure}`);
+  const cure = `fix the host, or if a reboot would fix it, run: lockstep reboot now ${hostWord(record)}`;
+  return lasting('red', `a check is failing (${health.why}); ${cure}`);
 }
 
 export function obstacle({ host }: OwnCase): Block | undefined {
@@ -126,8 +130,8 @@ export function obstacle({ host }: OwnCase): Block | undefined {
 export function retryPause({ host, now }: OwnCase): Block | undefined {
   const until = notBeforeOf(host);
   if (until === undefined || until <= now) return undefined;
-  const { gaveBack = 'it gave its slot back' } = requestOf(host.phase) ?? {};
-  return { kind: 'later', message: `last time, ${gaveBack}`, until };
+  const { gaveBack = 'it returned its slot' } = requestOf(host.phase) ?? {};
+  return { kind: 'later', message: `on the last attempt, ${gaveBack}`, until };
 }
 
 /**
@@ -142,20 +146,21 @@ export function storeMember({ fleet, host, memberFault, ignored }: HostCase): Bl
   );
   const isRebooting = others.some((other) => useOf(other) === 'busy');
   const block = (why: string): Block => {
-    const message = `it runs the store's member ${member}, and ${why}`;
+    const message = `it runs cluster member ${member}, and ${why}`;
     return isRebooting ? { kind: 'members', message } : lasting('members', message);
   };
   if (memberFault !== undefined) return block(memberFault);
   const down = others.find((other) => useOf(other) === 'busy' || useOf(other) === 'lost');
   return (
-    down && block(`${nameOf(down)} with the member ${down.record.member} is down or about to be`)
+    down &&
+    block(`${nameOf(down)}, which runs member ${down.record.member}, is down or about to reboot`)
   );
 }
 
 /** A store with one or two voters has no quorum without one of them. */
 export function voterFault(voters: number): string | undefined {
   if (voters >= 3) return undefined;
-  return `the store has ${voters} ${voters === 1 ? 'voter' : 'voters'}, so it stops without this one`;
+  return `the cluster has only ${voters} ${voters === 1 ? 'voter' : 'voters'}, so it would lose quorum without this one`;
 }
 
 /** Blocks a host that must go last while another host of its group holds a slot, or waits for one. */
@@ -164,7 +169,7 @@ export function lastOfGroup({ group, host, now }: HostCase): Block | undefined {
   if (request?.isLast !== true || host.ordered !== undefined) return undefined;
   const behind = (other: FleetHost, does: string): Block => ({
     kind: 'behind',
-    message: `it reboots last, and ${nameOf(other)} ${does}`,
+    message: `it must reboot last, and ${nameOf(other)} ${does}`,
   });
   // `decide` adds the hosts to which it has just given a slot only to the holders.
   for (const other of group.holders.values()) {
@@ -176,10 +181,14 @@ export function lastOfGroup({ group, host, now }: HostCase): Block | undefined {
     // Such a host waits for an operator.
     const isSetAside = other.paused !== undefined || other.health.kind === 'red';
     if (isSetAside || isQuarantined(other.record, group.policy?.bootsMax)) continue;
-    return behind(other, 'waits');
+    return behind(other, 'is still waiting');
   }
   // An update often reaches all hosts at the same time, but each agent looks for it only once a minute.
   const until = request.at + policyDefaults.lastAfterMs;
   if (now >= until || group.hosts.size === 1) return undefined;
-  return { kind: 'behind', message: 'it reboots last, and others may ask, too', until };
+  return {
+    kind: 'behind',
+    message: 'it must reboot last, and other hosts may still request a reboot',
+    until,
+  };
 }

@@ -15,7 +15,7 @@ import type { FleetCase, GroupCase, ZoneCase } from './cases.ts';
 /** Hosts that share a limit. */
 export interface Budget {
   readonly kind: 'full' | 'zone_full' | 'fleet_full';
-  /** `the group "db"` */
+  /** For example, `group "db"`. */
   readonly what: string;
   readonly usage: Usage;
   readonly limit: Limit;
@@ -30,7 +30,7 @@ function groupBudget({ title: what, usage, limit, policy }: FleetGroup): Budget 
 function zoneBudget({ zones, policy }: FleetState, zone: string | undefined): Budget | undefined {
   const { zoneLimit: limit } = policy;
   const usage = zone === undefined ? undefined : zones.get(zone);
-  const what = `the zone ${JSON.stringify(zone)}`;
+  const what = `zone ${JSON.stringify(zone)}`;
   return limit && usage && { kind: 'zone_full', what, usage, limit, writeOff: 0 };
 }
 
@@ -78,7 +78,7 @@ function fullBlock(
   const slots = usage.slots(limit);
   if (taken < slots) return undefined;
   const share = 'percent' in limit ? ` (${showLimit(limit)})` : '';
-  const full = `${what} has ${taken} of ${slots} slots${share} taken${taken > slots ? ', over its limit' : ''}`;
+  const full = `${what} has ${taken} of ${slots} slots${share} in use${taken > slots ? ', which is over its limit' : ''}`;
   const down = taken - usage.count('busy', ignored);
   if (down === 0) return { kind, message: full };
   const isLasting = down - usage.leaving(ignored) >= slots;
@@ -103,11 +103,11 @@ export function budgetInDoubt(budgets: readonly Budget[], ignored: Ignored): Bud
   });
 }
 
-/** `web-2 has not run its checks once more` */
+/** `web-2 has not yet rerun its checks` */
 export function doubtText({ usage }: Budget, ignored: Ignored): string {
   const asked = usage.entries('asked', ignored);
   const who = asked.length > namedMax ? `${asked.length} hosts` : namesText(asked);
-  return `${who} ${asked.length === 1 ? 'has not yet run its' : 'have not yet run their'} checks once more`;
+  return `${who} ${asked.length === 1 ? 'has not yet rerun its' : 'have not yet rerun their'} checks`;
 }
 
 function namesText(hosts: readonly (readonly [id: string, name: string])[]): string {
@@ -132,7 +132,7 @@ export function raisedZone(what: ZoneCase): Block | undefined {
   const { fleet, zone, now } = what;
   const usage = zone === undefined ? undefined : fleet.zones.get(zone);
   if (usage === undefined || fullZone(what) !== undefined) return undefined;
-  return raisedBlock(`the zone ${JSON.stringify(zone)}`, fleet.policy.past, {
+  return raisedBlock(`zone ${JSON.stringify(zone)}`, fleet.policy.past, {
     now,
     cure: raisedFleetCure,
     holders: () => fleet.holders.filter(({ record }) => record.zone === zone),
@@ -169,7 +169,7 @@ function raisedBlock(
   if (past === undefined || now >= past.until || !wasFull(past)) return undefined;
   for (const host of holders()) {
     if (Number(slotOf(host.phase)?.id) <= past.grants) continue;
-    const message = `${past.by} has let more hosts of ${what} go down than before, and ${nameOf(host)} has gone first; ${cure} lets the others go at once`;
+    const message = `${past.by} just raised the limit for ${what}, and ${nameOf(host)} went first; to let the others start immediately, run: ${cure}`;
     return { kind: 'full', message, until: past.until };
   }
   return undefined;

@@ -5,16 +5,22 @@ import type { Usage } from '../usage.ts';
 
 export type Limits = Pick<PastLimits, 'limit' | 'zoneLimit' | 'writeOff'>;
 
-/** An order lets more hosts of a group, a zone or the fleet go down at once. */
+/**
+ * A policy change that allows more hosts in a group, a zone or the fleet to be down at the same
+ * time.
+ */
 export interface Raise {
-  /** `the group "db"` */
+  /** For example, `group "db"`. */
   readonly what: string;
   readonly hosts: number;
   /** 0 for a group that was not declared. */
   readonly before: number;
-  /** May be higher than `hosts`, after a typing error. */
+  /** Can exceed `hosts`, for example because of a typo. */
   readonly after: number;
-  /** Whether the order can be held back: more than one host more could go down at once. */
+  /**
+   * Whether the change allows two or more additional hosts to go down, in which case it can be
+   * delayed.
+   */
   readonly isByMany: boolean;
 }
 
@@ -61,11 +67,11 @@ function scopesOf(fleet: Fleet, group: string | undefined): Scope[] {
   const writeOffOf = ({ writeOff }: Limits): number | undefined => writeOff;
   if (group !== undefined) {
     const usage = fleet.groups.get(group)?.usage;
-    const what = `the group ${JSON.stringify(group)}`;
+    const what = `group ${JSON.stringify(group)}`;
     return usage === undefined ? [] : [{ what, usage, limitOf, writeOffOf }];
   }
   const zones = [...fleet.zones].map(([zone, usage]) => ({
-    what: `the zone ${JSON.stringify(zone)}`,
+    what: `zone ${JSON.stringify(zone)}`,
     usage,
     limitOf: ({ zoneLimit }: Limits) => zoneLimit,
     writeOffOf: () => 0,

@@ -89,6 +89,6 @@ export function rolledBack(host: RegisteredHost, { gone, blamed }: TakenBack, at
 }
 
 export function failedTrial(id: string, version: string, at: number): Step['failure'] {
-  const reason = `it has not come up with ${version}`;
+  const reason = `it failed to boot ${version}`;
   return { id: `trial-${at}-${id}`, at, reason, version, isFallback: true };
 }

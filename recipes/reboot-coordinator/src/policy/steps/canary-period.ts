@@ -69,7 +69,7 @@ export function canaryChecked(host: RegisteredHost, check: CanaryCheck): Step | 
   if (health.kind !== 'red' || trying === undefined) return undefined;
   if (redSince === undefined) return { host: withRedSince(host, at) };
   if (at < redSince + verifyWithinMs) return undefined;
-  const reason = `it has stayed red in its canary time: ${fault}`;
+  const reason = `its checks kept failing during its canary period: ${fault}`;
   const failure = redCanaryFailure(host, reason, at);
   return { host: { ...host, trying: undefined }, kind: 'failed', reason, failure };
 }

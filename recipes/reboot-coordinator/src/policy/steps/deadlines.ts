@@ -69,7 +69,7 @@ export function unused(host: RegisteredHost, now: number): Step {
   return givenBack(host, {
     grant: slotOf(host.phase)?.id ?? '',
     at: now,
-    reason: 'it did not begin in time',
+    reason: 'it did not start draining in time',
     notBefore: now + policyDefaults.retryAfterMs,
     isAsking: host.via === 'agent',
   });

@@ -17,7 +17,7 @@ export function lostSlotFailure(host: RegisteredHost, { at, isAlive }: Loss): St
   if (via !== 'agent' || !isHolding(phase) || 'failure' in phase) return undefined;
   const isRed = phase.kind === 'verifying' && health.kind === 'red' && health.cause === 'check';
   if (isAlive && !isRed) return undefined;
-  const reason = `${name} was given up before it had come back`;
+  const reason = `${name} was written off before it recovered`;
   const failure = countedFailure(host, phase, { at, reason, blames: 'update' });
   return failure?.version === undefined ? undefined : failure;
 }
@@ -29,11 +29,15 @@ export function removalFailure(host: RegisteredHost, loss: Loss): Step['failure'
 
 function lostCanaryFailure(host: RegisteredHost, { at, isAlive }: Loss): Step['failure'] {
   const { id, name = id, trying, stoppedAt } = host;
-  const red = redCanaryFailure(host, `${name} has left the fleet while red in its canary time`, at);
+  const red = redCanaryFailure(
+    host,
+    `${name} left the fleet while unhealthy during its canary period`,
+    at,
+  );
   // An agent that has announced its stop was not killed by the update.
   const isSilent = !isAlive && stoppedAt === undefined;
   if (red !== undefined || trying === undefined || !isSilent) return red;
-  const reason = `${name} fell silent in its canary time, and was removed`;
+  const reason = `${name} stopped responding during its canary period and was removed`;
   return {
     id: `silent-${at}-${id}`,
     at,

@@ -19,8 +19,9 @@ export function refusedMachines({
 /** @param option selects the machine if several were refused. */
 export function replacementHint(id: string, option = ''): string {
   return (
-    `if it is the host or its replacement: lockstep reboot confirm ${id}${option}; ` +
-    `if the host is gone: lockstep reboot decommission ${id}`
+    'if it is the host or its replacement, run: lockstep reboot ' +
+    `confirm ${id}${option}; if the host is gone, run: lockstep reboot ` +
+    `decommission ${id}`
   );
 }
 
@@ -33,7 +34,7 @@ export function refused(
   const why = whyOther(host, facts, bootedAt);
   const { bootId, credential, hardware } = facts;
   if (why === undefined || bootId === undefined) return undefined;
-  const reason = `another machine was refused: ${why}; ${replacementHint(host.id)}`;
+  const reason = `another machine with the same ID was rejected: ${why}; ${replacementHint(host.id)}`;
   return withRefused(host, { at, why, bootId, credential, hardware }, reason);
 }
 
@@ -46,8 +47,8 @@ export function cloned(
   }: Pick<RefusedMachine, 'bootId' | 'credential' | 'hardware'> & { readonly name: string },
   at: number,
 ): Step | undefined {
-  const why = `it runs beside ${host.name ?? host.id}`;
-  const reason = `the machine ${name} has the id of ${host.name ?? host.id}, and both are alive; on ${name}, ${cloneAdvice}`;
+  const why = `it is running alongside ${host.name ?? host.id}`;
+  const reason = `machine ${name} has the same ID as ${host.name ?? host.id}, and both are running; on ${name}, ${cloneAdvice}`;
   return withRefused(host, { at, why, ...facts, clone: { name, seenAt: at } }, reason);
 }
 
@@ -95,16 +96,16 @@ export function machineToConfirm(host: RegisteredHost, bootId: string | undefine
   if (machines.length > 0) {
     const all = machines.map((one) => `--boot-id ${one.bootId} (${one.why})`).join(', ');
     const fault =
-      only === undefined ? `no machine in the boot ${bootId} asks` : 'several machines ask';
-    throw new PolicyError(`${fault} to be the host ${id}; choose one of ${all}`);
+      only === undefined ? `no machine with boot ID ${bootId} claims` : 'several machines claim';
+    throw new PolicyError(`${fault} to be host ${id}; choose one of ${all}`);
   }
   if (refusedAt === undefined) {
     throw new PolicyError(
-      `no other machine asks to be the host ${id}; start the agent on the machine first, and run this command when the agent was refused`,
+      `no other machine claims to be host ${id}; start the agent on the new machine first, and run this command after it has been rejected`,
     );
   }
   throw new PolicyError(
-    `the agent that was refused for the host ${id} is of version 0.1.0, which does not describe its machine; install this version there, or run lockstep reboot decommission ${id}`,
+    `the agent that was rejected for host ${id} runs version 0.1.0, which does not identify its machine; upgrade that agent, or run: lockstep reboot decommission ${id}`,
   );
 }
 
@@ -115,7 +116,7 @@ export function confirmed(
   reason: string,
 ): Step {
   const { credential, hardware, refusedAt, refused, ...kept } = host;
-  const text = `the machine in the boot ${machine.bootId} (${why})`;
+  const text = `the machine with boot ID ${machine.bootId} (${why})`;
   return {
     host: { ...kept, ...machine },
     kind: 'confirmed',

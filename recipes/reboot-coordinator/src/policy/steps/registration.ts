@@ -21,13 +21,13 @@ export interface HostFacts {
   readonly member?: string | undefined;
   readonly credential?: string | undefined;
   readonly hardware?: string | undefined;
-  /** When the running boot began. Not recorded. */
+  /** When the host booted. Not stored. */
   readonly bootedAt?: number | undefined;
 }
 
 /** systemd fills an empty /etc/machine-id from the file of D-Bus. */
 export const cloneAdvice =
-  'delete /etc/machine-id, /var/lib/dbus/machine-id and the state directory of its agent, and run systemd-machine-id-setup; or set --id';
+  "delete /etc/machine-id, /var/lib/dbus/machine-id and the agent's state directory, then run systemd-machine-id-setup (or set --id instead)";
 
 /** The agent of a clone tries to register every few minutes, and renews `seenAt` after a third of this time. */
 export const cloneSilenceMs = 15 * 60_000;
@@ -55,9 +55,10 @@ export function registered(
   const why = whyOther(host, facts, bootedAt);
   if (why !== undefined) {
     throw new PolicyError(
-      `the id ${host.id} belongs to another machine: ${why}. If this machine is the host or its replacement, run ` +
-        `lockstep reboot confirm ${host.id}. For a clone, ${cloneAdvice}. The agent of a ` +
-        'host always needs the same --state-dir',
+      `ID ${host.id} belongs to another machine: ${why}. If this machine is the ` +
+        `host or its replacement, run: lockstep reboot confirm ${host.id}. If it ` +
+        `is a clone, ${cloneAdvice}. A host's agent must always use the same ` +
+        '--state-dir',
     );
   }
   const { zone, name, labels, member, refusedAt, refused, leftAt, stoppedAt, lostAt, ...kept } =
@@ -82,7 +83,7 @@ export function registered(
   return {
     host: withVersion(withTimeLost(next, at), version, at),
     kind: 'unplanned reboot',
-    reason: 'it has another boot id',
+    reason: 'its boot ID changed',
     failure: crashOf(host, version, at),
   };
 }
@@ -108,7 +109,7 @@ export function whyOther(
   const isOtherBoot = bootId !== slot?.bootId && bootId !== host.bootId;
   if (slot !== undefined && bootedAt !== undefined && isOtherBoot) {
     const asked = phase.kind === 'rebooting' ? phase.since : slot.at;
-    if (bootedAt < asked - clockErrorMs) found.push('it was running before the reboot');
+    if (bootedAt < asked - clockErrorMs) found.push('it was already running before the reboot');
   }
   return found.length === 0 ? undefined : found.join(', ');
 }

@@ -74,7 +74,7 @@ export function draining(
   backends: readonly string[] = [],
 ): Step {
   const phase = held(host, grant, ['granted']);
-  if (at > phase.slot.startBy) throw new PolicyError('the deadline to begin draining has passed');
+  if (at > phase.slot.startBy) throw new PolicyError('the deadline to start draining has passed');
   const slot = {
     ...phase.slot,
     ...(services.length > 0 && { services }),
@@ -122,7 +122,7 @@ export function withVerdictNeeded(host: RegisteredHost): Step {
 
 export function judged(host: RegisteredHost, verdict: Verdict): Step {
   const { phase } = host;
-  if (phase.kind !== 'drained') throw new PolicyError(`${host.id} has asked for no verdict`);
+  if (phase.kind !== 'drained') throw new PolicyError(`${host.id} has not requested a verdict`);
   return { host: { ...host, phase: { ...phase, kind: 'judged', verdict } } };
 }
 
@@ -134,12 +134,12 @@ export function calledOff(host: RegisteredHost, verdict: Verdict): Step {
 /** @throws PolicyError if the host may no longer begin what cannot be undone. */
 function permitted(host: RegisteredHost, grant: string, at: number): Holding {
   const phase = held(host, grant, ['granted', ...inDrain]);
-  if (phase.kind === 'calledOff') throw new PolicyError('the reboot was called off');
+  if (phase.kind === 'calledOff') throw new PolicyError('the reboot was canceled');
   const by = phase.kind === 'granted' ? phase.slot.startBy : phase.slot.rebootBy;
   if (by !== undefined && at > by)
-    throw new PolicyError('the deadline to begin the reboot has passed');
+    throw new PolicyError('the deadline to start the reboot has passed');
   if (phase.kind === 'judged' && at > phase.verdict.at + policyDefaults.decisionAgeMs) {
-    throw new PolicyError('the permission to reboot is too old');
+    throw new PolicyError('the reboot approval has expired');
   }
   return phase;
 }
@@ -177,7 +177,8 @@ function withAttempt(host: RegisteredHost): RegisteredHost {
 export function rebooting(host: RegisteredHost, grant: string, at: number): Step {
   const phase = permitted(host, grant, at);
   const excused = phase.kind === 'judged' ? phase.verdict.suspects : undefined;
-  const reason = excused && `this has failed only during its drains: ${excused.join('; ')}`;
+  const reason =
+    excused && `ignored because it only failed while the host was drained: ${excused.join('; ')}`;
   const next = moved(phase, { kind: 'rebooting' }, at);
   return { host: { ...host, phase: next }, kind: 'rebooting', reason };
 }
@@ -189,7 +190,7 @@ export function verifying(host: RegisteredHost, boot: NewBoot): Step {
   const hasInstalled = was.slot.installed !== undefined;
   const isSameBoot = bootId === was.slot.bootId;
   if (isSameBoot && !hasInstalled)
-    throw new PolicyError('the boot id is unchanged: the host has not rebooted');
+    throw new PolicyError('the boot ID is unchanged: the host has not rebooted');
   // A reboot that was called off has no target to compare with.
   const phase = isSameBoot ? { ...was, request: { ...was.request, target: undefined } } : was;
   const booted = withVersion({ ...(hasInstalled ? host : withAttempt(host)), bootId }, version, at);
@@ -199,7 +200,11 @@ export function verifying(host: RegisteredHost, boot: NewBoot): Step {
   }
   // An overdue host stays overdue until its checks are green.
   const late = { ...phase, step: 'verifying' } as const;
-  return { host: { ...back, phase: late }, kind: 'verifying', reason: 'back after the deadline' };
+  return {
+    host: { ...back, phase: late },
+    kind: 'verifying',
+    reason: 'came back after the deadline',
+  };
 }
 
 /** Marks the host as back in service and releases its slot. */
@@ -266,7 +271,7 @@ export function overdue(
   { at, blames }: Pick<Failed, 'at' | 'blames'>,
 ): Step {
   const was = holding(host);
-  const reason = `not back in time: ${step} since ${new Date(was.since).toISOString()}`;
+  const reason = `timed out: ${step} since ${new Date(was.since).toISOString()}`;
   const counted = countedFailure(host, was, { at, reason, blames });
   const failure = { at, reason, version: counted?.version };
   return {
@@ -323,14 +328,14 @@ function moved({ slot, request, since }: Holding, step: SlotStep, at = since): H
 
 function holding({ id, phase }: RegisteredHost): Holding {
   if (isHolding(phase)) return phase;
-  throw new PolicyError(`${id} holds no slot: it is ${stateOf(phase)}`);
+  throw new PolicyError(`${id} does not hold a slot: it is ${stateOf(phase)}`);
 }
 
 /** @param kinds by default all phases with a slot. */
 function held(host: RegisteredHost, grant: string, kinds?: readonly Kind[]): Holding {
   const phase = holding(host);
   if (phase.slot.id !== grant) {
-    throw new PolicyError(`${host.id} holds the slot ${phase.slot.id}, not ${grant}`);
+    throw new PolicyError(`${host.id} holds slot ${phase.slot.id}, not ${grant}`);
   }
   if (kinds?.includes(phase.kind) === false) throw wrongPhase(host, kinds);
   return phase;
