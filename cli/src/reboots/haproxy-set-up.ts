@@ -10,7 +10,7 @@ export function haproxyLines(agentPort: number, [page]: readonly string[] = []):
     username = '',
   } = page ? partsOf(page) : {};
   return [
-    '  # above the servers',
+    '  # before the server lines',
     '    option redispatch',
     `    default-server check agent-check agent-port ${agentPort}`,
     '  listen statistics',
@@ -34,7 +34,7 @@ export async function pageWarnings(pages: readonly string[] = []): Promise<strin
   const { readPage } = await import('@lockstep/reboot-coordinator/internal/node');
   const { signal } = new AbortController();
   const readings = await Promise.all(pages.map((page) => readPage(page, signal)));
-  const effect = 'until the agents can read it, their hosts serve on, but count as down';
+  const effect = 'until the agents can read it, their hosts keep serving but count as down';
   return readings.flatMap((one) =>
     one.kind === 'unreadable' ? printableText(`${one.why}; ${effect}`) : [],
   );

@@ -17,14 +17,14 @@ import { operatorOf, withOperator } from './operator.ts';
 
 export const history = verb({
   usage: 'history',
-  summary: 'print grants, results and orders',
+  summary: 'print the reboot history',
   description:
-    'Prints grants, steps of reboots, orders and policy changes. The newest entries are last.',
+    'Prints slot grants, reboot steps, operator actions and policy changes, oldest first.',
   options: {
-    '--host <host>': 'print only this host, given by id or name',
+    '--host <host>': 'print only this host (ID or name)',
     '--group <name>': 'print only this group',
     '--limit <count>': { help: 'maximum number of entries', default: '100' },
-    '--follow': 'also print new entries until Ctrl-C',
+    '--follow': 'keep printing new entries until Ctrl-C',
   },
   examples: `
 lockstep reboot history --group web --limit 20
@@ -37,7 +37,7 @@ lockstep reboot history --follow --output json`,
   async run(context, { filter, follow }) {
     if (!follow) {
       const entries = await withOperator(context, (operator) => operator.history(filter));
-      const warnings = entries.length === 0 ? ['the history has no matching entry'] : [];
+      const warnings = entries.length === 0 ? ['no matching history entries'] : [];
       return { ...answerOf(entries), warnings };
     }
     return untilStopped(context, async (client, signal) => {

@@ -55,7 +55,7 @@ export async function importSlots(
     ...outcome,
   }));
   const lines = results.flatMap(({ plan, outcome }) => linesOf(plan, outcome));
-  const end = apply ? 'done' : 'nothing was written: --apply does it';
+  const end = apply ? 'done' : 'nothing was written; use --apply to import';
   return { json: { from, applied: apply, groups: values }, text: [...lines, end] };
 }
 
@@ -65,7 +65,7 @@ function namesOf(given: readonly string[]): ReadonlyMap<string, string> {
       const [, there = '', here] = /^(.*)=([^=]+)$/.exec(one) ?? [];
       if (here !== undefined) return [there, here] as const;
       throw new UsageError(
-        `--group-map is "${one}"; it must be THERE=HERE, for example old.web=web, or =web for the group without a name`,
+        `--group-map is "${one}"; it must be THERE=HERE, such as old.web=web, or =web for the unnamed group`,
       );
     }),
   );
@@ -74,19 +74,19 @@ function namesOf(given: readonly string[]): ReadonlyMap<string, string> {
 function linesOf({ group, holders }: Plan, outcome: ImportOutcome): string[] {
   const { max, source } = group;
   const { isDeclared, isPaused, imported } = outcome;
-  const from = source === group.group ? '' : ` (there "${printableText(source)}")`;
+  const from = source === group.group ? '' : ` (originally "${printableText(source)}")`;
   const limit = isDeclared
     ? `declared with limit ${Math.max(1, max)}`
-    : 'declared already, and kept';
-  const frozen = isPaused ? `, and paused, since its limit there is ${max}` : '';
+    : 'already declared, left unchanged';
+  const frozen = isPaused ? `, and paused because its original limit is ${max}` : '';
   return [
     `${printableText(group.group)}${from}: ${limit}${frozen}`,
-    ...(holders.length === 0 ? ['  nobody holds a slot'] : []),
+    ...(holders.length === 0 ? ['  no slots are held'] : []),
     ...holders.map(({ id, was }) => {
-      const as = was === undefined ? '' : ` (machine id ${printableText(was)})`;
+      const as = was === undefined ? '' : ` (machine ID ${printableText(was)})`;
       const what = imported.includes(id)
         ? 'holds a slot, rebooting'
-        : 'has a record already, which is kept';
+        : 'already has a record, left unchanged';
       return `  ${printableText(id)}${as}: ${what}`;
     }),
   ];

@@ -21,9 +21,9 @@ import { lengthOf, once } from './option-values.ts';
 import { warnOfHolds, warnOfOtherPauses } from './resume-warnings.ts';
 
 const targetOptions = {
-  '--host <host>': { help: 'a host, given by id or name', collect: once },
+  '--host <host>': { help: 'a host, by ID or name', collect: once },
   '--label <label>': {
-    help: 'all present hosts with this label; can be repeated',
+    help: 'all hosts that currently have this label; can be repeated',
     collect: repeated,
   },
   '--group <name>': { help: 'a group', collect: once },
@@ -41,14 +41,14 @@ lockstep reboot import airlock web-1.json --group web --apply`;
 export const orderVerbs = [
   verb({
     usage: 'pause',
-    summary: 'stop reboots of a host, a group, a version or the fleet',
+    summary: 'pause reboots for a host, group, version or the fleet',
     place: 'first',
     description:
-      'Stops grants of slots to a host, a group, all hosts that would reboot into an OS ' +
-      'version, or the whole fleet, until "resume". Hosts that hold a slot and have not gone ' +
-      'down yet release it. Reboots that have begun continue.',
+      'Stops granting slots to a host, a group, all hosts that would reboot into an OS ' +
+      'version, or the whole fleet until you run "resume". Hosts that hold a slot but have ' +
+      'not gone down yet release it. Reboots already in progress continue.',
     options: {
-      '--for <duration>': 'end the pause after this time: 8h, 14d',
+      '--for <duration>': 'resume automatically after this long, such as 8h or 14d',
       ...targetOptions,
     },
     examples: `
@@ -61,7 +61,7 @@ lockstep reboot pause --all`,
       const onLonger = (earlier: Order): void =>
         warn(
           context.io,
-          `the longer pause by ${printableText(orderText(earlier))} stays; to shorten it, resume first`,
+          `an existing, longer pause by ${printableText(orderText(earlier))} remains in effect; to shorten it, resume first`,
         );
       return toTarget(context, target, {
         order: 'pause',
@@ -69,19 +69,20 @@ lockstep reboot pause --all`,
           await operator.pause(scope, reason, { ...time, onLonger });
           if (target.osVersion !== undefined) await warnOfUnstoppedHosts(context, operator);
         },
-        done: `${paused}; hosts that have not gone down yet release their slots`,
+        done: `${paused}; hosts that have not gone down yet will release their slots`,
       });
     },
   }),
   verb({
     usage: 'resume',
-    summary: 'end a pause or a stop',
+    summary: 'resume paused, halted or blocked reboots',
     place: 'first',
     description:
-      'For a group or the fleet, ends the pause if there is one, and otherwise ends the stops of ' +
-      'groups, and resets their failure counts. For an OS version, ends its pause and its stop; nothing else ' +
-      'ends that stop. For a host, ends its pause and its stop, and cancels an order to reboot ' +
-      '"now". A paused host keeps the order of its group.',
+      'For a group or the fleet, lifts the pause if there is one; otherwise, restarts halted ' +
+      'rollouts and resets their failure counts. For an OS version, lifts its pause and ' +
+      'unblocks it, which nothing else does. For a host, lifts its pause and quarantine and ' +
+      'cancels a reboot requested with "now". A paused host keeps a request made for its ' +
+      'whole group.',
     options: targetOptions,
     examples: `
 lockstep reboot resume --group web
@@ -98,27 +99,28 @@ lockstep reboot resume --all --reason 'the image is fixed'`,
           warnOfHolds(context.io, scope, { before, after: await status() });
         },
         onLabelled: (hosts) => warnOfOtherPauses(context.io, hosts),
-        done: 'continues',
+        done: 'is resumed',
       }),
   }),
   verb({
     usage: 'now [host]',
-    summary: 'reboot a host before all others, or each host of a group once',
+    summary: 'reboot a host next, or every host in a group once',
     place: 'first',
     description:
-      'Reboots a host before all others of its group, even if no reboot is needed. Limits, ' +
-      'windows, pauses and checks still apply. Only a host whose checks are red when you give ' +
-      'the order goes although other hosts are down, too: make sure that it serves nothing.',
+      'Reboots a host ahead of the rest of its group, even if it does not need a reboot. ' +
+      'Limits, windows, pauses and checks still apply, with one exception: a host that is ' +
+      'already failing its checks reboots even while other hosts are down, so make sure that ' +
+      'it is not serving traffic.',
     options: {
       '--group <name>': {
-        help: 'instead of a host: reboot each host of this group once, as for an update',
+        help: 'reboot every host in this group once, as in a rollout, instead of a single host',
         collect: once,
       },
-      '--reason <text>': 'reason, for the history',
+      '--reason <text>': 'reason to record in the history',
       '--ignore-windows':
-        'also reboot outside of the windows and during blackouts; requires --reason',
+        'allow the reboot outside maintenance windows and during blackouts; requires --reason',
       '--for <duration>':
-        'end the order after this time if the host got no slot (1h with --ignore-windows, otherwise never)',
+        'cancel the request if the host has no slot after this long (1h with --ignore-windows, otherwise never)',
     },
     examples: `${hostForATry}
 lockstep reboot now web-1 --reason 'a new kernel'
@@ -126,12 +128,14 @@ lockstep reboot now web-1 --reason 'CVE-2027-1234' --ignore-windows`,
     parse({ host, group, reason = '', for: length, ignoreWindows = false }) {
       const order = { reason, length, ignoresWindows: ignoreWindows };
       if (host === undefined) {
-        if (group === undefined) throw new UsageError('missing host; give a host or --group');
+        if (group === undefined) throw new UsageError('missing host; specify a host or --group');
         return { group, order };
       }
       if (group !== undefined) throw new UsageError('a host and --group cannot be used together');
       if (ignoreWindows && reason.trim() === '') {
-        throw new UsageError('--ignore-windows requires --reason, which the history records');
+        throw new UsageError(
+          '--ignore-windows requires --reason, which is recorded in the history',
+        );
       }
       return { host, order, time: lengthOf(length) };
     },
@@ -140,19 +144,21 @@ lockstep reboot now web-1 --reason 'CVE-2027-1234' --ignore-windows`,
   }),
   verb({
     usage: 'release <host>',
-    summary: 'release the slot of a host that cannot release it',
+    summary: 'release a slot on behalf of a stuck host',
     description:
-      'Releases the slot of a host, so that other hosts can reboot. Use it only if the host ' +
+      "Releases a host's slot so that other hosts can reboot. Use this only if the host " +
       'cannot release the slot itself. If the host comes back, it cannot use the old slot.',
-    options: { '--reason <text>': 'reason, for the history (required)' },
+    options: { '--reason <text>': 'reason to record in the history (required)' },
     examples: `${hostForATry}
 lockstep reboot release web-1 --reason 'its board is broken'`,
     parse({ host, reason = '' }) {
       if (reason.trim() !== '') return { host, reason };
-      throw new UsageError('missing --reason; the history records why a slot was released');
+      throw new UsageError(
+        'missing --reason; releasing a slot requires a reason, which is recorded in the history',
+      );
     },
     run(context, { host, reason }) {
-      const done = 'holds no slot any more';
+      const done = 'no longer holds a slot';
       return toHost(context, host, { order: 'release', reason, done }, (operator, id) =>
         operator.release(id, reason),
       );
@@ -160,24 +166,24 @@ lockstep reboot release web-1 --reason 'its board is broken'`,
   }),
   verb({
     usage: 'confirm <host>',
-    summary: 'accept a refused machine as the host',
+    summary: 'accept a rejected machine as the host',
     description:
-      'Accepts the machine whose agent was refused: the host itself, with another mainboard or ' +
-      'without its state directory, or its replacement. "status" describes the machine. The ' +
-      'host keeps its slot, its place in the queue and its pause. The earlier machine then ' +
-      'counts as the clone.',
+      'Accepts a machine whose agent was rejected. It may be a replacement, or the host ' +
+      'itself with a new motherboard or without its state directory; "status" describes it. ' +
+      'The host keeps its slot, queue position and any pause. From then on, the previous ' +
+      'machine is treated as a clone.',
     options: {
-      '--reason <text>': 'reason, for the history',
-      '--boot-id <id>': 'boot id of the machine, if several were refused',
+      '--reason <text>': 'reason to record in the history',
+      '--boot-id <id>': "the machine's boot ID, if several were rejected",
     },
     examples: `
-# what "status" says about web-1: another machine asks to be this host
+# after "status" reports that another machine claims to be web-1
 lockstep reboot confirm web-1 --reason 'it has a new mainboard'`,
     run: (context, { host, reason = '', bootId }) =>
       withOperator(context, async (operator) => {
         const id = await operator.idOf(host);
         const machine = await operator.confirm(id, reason, { bootId });
-        const line = `${host} is now the machine in the boot ${machine.bootId} (${machine.why}); its agent is accepted when it tries again`;
+        const line = `${host} is now the machine with boot ID ${machine.bootId} (${machine.why}); its agent will be accepted on its next attempt`;
         return {
           json: { order: 'confirm', host: id, bootId: machine.bootId, why: machine.why, reason },
           text: [printableText(line)],
@@ -186,17 +192,17 @@ lockstep reboot confirm web-1 --reason 'it has a new mainboard'`,
   }),
   verb({
     usage: 'decommission <host>',
-    summary: 'remove a host permanently, and release its slot',
+    summary: 'remove a host permanently and release its slot',
     description:
-      'Removes the record and the slot of a host. Its failures still count for its group. If ' +
-      'its agent is running, it exits; when started again, as by systemd, it registers as a new ' +
-      'host, so stop and disable the agent first. A pause ' +
-      'of the host lasts until "lockstep reboot resume --host".',
-    options: { '--reason <text>': 'reason, for the history' },
+      "Removes a host's record and releases its slot. Its failures still count against its " +
+      'group. Stop and disable the agent first: a running agent exits, but registers as a new ' +
+      'host if it is restarted, for example by systemd. A paused host stays paused until you ' +
+      'run "lockstep reboot resume --host".',
+    options: { '--reason <text>': 'reason to record in the history' },
     examples: `${hostForATry}
 lockstep reboot decommission web-1 --reason 'scaled down'`,
     run(context, { host, reason = '' }) {
-      const done = 'is gone: its record and its slot are removed';
+      const done = 'was decommissioned; its record and any slot were removed';
       return toHost(
         context,
         host,
@@ -205,8 +211,9 @@ lockstep reboot decommission web-1 --reason 'scaled down'`,
           const status = await operator.status().catch(() => undefined);
           await operator.decommission(id, reason);
           if (status?.hosts.some((one) => one.id === id && one.via === 'agent' && one.isAlive)) {
-            const cure = 'disable lockstep-reboot-agent.service there, and repeat this command';
-            warn(context.io, `its agent still runs, so the host will join again: ${cure}`);
+            const cure =
+              'disable lockstep-reboot-agent.service on the host, then run this command again';
+            warn(context.io, `its agent is still running, so the host will rejoin; ${cure}`);
           }
         },
       );
@@ -230,7 +237,7 @@ async function warnOfUnstoppedHosts({ io }: Context, operator: Operator): Promis
   const list = printableText(names.slice(0, hostsShownMax).join(', ')) + more;
   warn(
     io,
-    `this pause may not stop ${counted(names.length, 'host')} whose next version is unknown: ${list}; pause their groups instead, or give their agents --target-command`,
+    `this pause may not affect ${counted(names.length, 'host')} whose next version is unknown: ${list}; pause their groups instead, or start their agents with --target-command`,
   );
 }
 
@@ -255,7 +262,9 @@ async function toTarget(
   const given = targets.filter((one) => one !== undefined);
   if (given.length !== 1) {
     const fault = given.length === 0 ? 'missing target' : 'more than one target';
-    throw new UsageError(`${fault}; give one of --host, --label, --group, --os-version and --all`);
+    throw new UsageError(
+      `${fault}; specify one of --host, --label, --group, --os-version or --all`,
+    );
   }
   if (labels !== undefined) {
     const hosts = await withOperator(context, async (operator) => {
@@ -299,7 +308,7 @@ async function groupNow(
   const name = printableText(group);
   if (ignoresWindows) {
     throw new UsageError(
-      `--ignore-windows is for a single host; for a group, add: lockstep reboot groups open ${name} --reason WHY`,
+      `--ignore-windows only applies to a single host; for a group, also run: lockstep reboot groups open ${name} --reason WHY`,
     );
   }
   const time = lengthOf(length);
@@ -311,12 +320,12 @@ async function groupNow(
       if (host.group !== group || host.via !== 'agent' || isOrdered.has(host.id)) continue;
       warn(
         context.io,
-        printableText(`${host.name ?? host.id} got no order, because it held a slot`),
+        printableText(`skipped ${host.name ?? host.id} because it already holds a slot`),
       );
     }
     return ordered;
   });
-  const line = `${counted(hosts.length, 'host')} of ${name} will reboot once; limits, windows, pauses and checks still apply`;
+  const line = `${counted(hosts.length, 'host')} in ${name} will reboot once; limits, windows, pauses and checks still apply`;
   return { json: { order: 'now', group, hosts, reason }, text: [line] };
 }
 
@@ -331,8 +340,9 @@ async function hostNow(
   const end = ignoresWindows
     ? (length ?? durationOption(policyDefaults.ignoresWindowsForMs))
     : length;
-  const until = end === undefined ? '' : `; without a slot, the order ends after ${end}`;
-  const done = `is the next host of its group to reboot; ${rules} and checks still apply${until}`;
+  const until =
+    end === undefined ? '' : `; the request expires if no slot is granted within ${end}`;
+  const done = `will reboot next in its group; ${rules} and checks still apply${until}`;
   return toHost(context, host, { order: 'now', reason, done }, async (operator, id) => {
     const status = await operator.status().catch(() => undefined);
     const known = status?.hosts.find((one) => one.id === id);
@@ -342,19 +352,22 @@ async function hostNow(
     await operator.now(id, reason, { ignoresWindows, ...time });
     const stops = ['version_blocked', 'breaker_open', 'canary'];
     for (const { message } of whyNot.filter(({ kind }) => stops.includes(kind)))
-      warn(context.io, printableText(`${host} may still wait, because ${message}`));
+      warn(context.io, printableText(`${host} may still have to wait because ${message}`));
     if (paused === undefined) return;
-    const advice = `lockstep reboot resume --host ${host}, and then give this order again`;
-    warn(context.io, printableText(`${host} is paused by ${orderText(paused)}; first ${advice}`));
+    const advice = `lockstep reboot resume --host ${host}, then request the reboot again`;
+    warn(
+      context.io,
+      printableText(`${host} is paused by ${orderText(paused)}; first run ${advice}`),
+    );
   });
 }
 
 /** @throws Error if the user says no. */
 async function agreeToRed({ io }: Context, host: string, why: string): Promise<void> {
-  const risk = 'it goes although other hosts are down, too, and even if it still serves';
-  warn(io, printableText(`a check of ${host} is red, so ${risk}: ${why}`));
+  const risk = 'it will reboot even if other hosts are down or it is still serving traffic';
+  warn(io, printableText(`${host} is failing a check, so ${risk}: ${why}`));
   if (io.stdin.isTTY === true && !(await isAffirmed(io, 'Continue?')))
-    throw new Error('nothing was ordered');
+    throw new Error('no reboot was requested');
 }
 
 interface HostOrder {

@@ -12,12 +12,12 @@ import { statusVerbs } from './status/status.ts';
 
 export const reboot = group({
   name: 'reboot',
-  summary: 'reboot the hosts of a fleet, a few at a time',
+  summary: 'reboot a fleet of hosts, a few at a time',
   place: 'first',
   description:
-    'Reboots the hosts of a fleet for OS updates, within limits and time windows, and only ' +
-    'while rebooted hosts become healthy again. An agent on each host requests a slot, and ' +
-    'releases it when the checks of the host pass. HOST is the id or the name of a host.',
+    'Reboots a fleet of hosts for OS updates, within limits and maintenance windows, and ' +
+    'only as long as rebooted hosts come back healthy. An agent on each host requests a ' +
+    "slot and releases it once the host's checks pass. HOST is a host's ID or name.",
   verbs: {
     'Set up:': setUpVerbs,
     'Set policies:': [groups, fleet],

@@ -19,15 +19,15 @@ export function warnOfHolds(
   const lines = [
     ...closed.map(
       ({ name }) =>
-        `${name} is no longer stopped; to keep that group waiting: lockstep reboot pause --group ${name}`,
+        `${name} is no longer halted; to keep that group on hold, run: lockstep reboot pause --group ${name}`,
     ),
     ...groups.flatMap(({ name, blocks }) =>
       blocks
         .filter(({ kind }) => kind === 'breaker_open' || kind === 'paused')
-        .map(({ message }) => `${name} does not continue: ${message}`),
+        .map(({ message }) => `${name} is still on hold: ${message}`),
     ),
     ...(after.stoppedVersions ?? []).map(
-      ({ version }) => `${version} stays stopped; see lockstep reboot status`,
+      ({ version }) => `${version} is still blocked; see "lockstep reboot status"`,
     ),
   ];
   for (const line of lines) warn(io, printableText(line));
@@ -46,6 +46,6 @@ export function warnOfOtherPauses(io: Io, hosts: readonly HostStatus[]): void {
   if (names.size < 2) return;
   for (const [order, [first, ...others]] of names) {
     const who = others.length === 0 ? first : `${first} and ${others.length} more`;
-    warn(io, printableText(`this has ended the pause of ${who} by ${order}`));
+    warn(io, printableText(`resumed ${who}, previously paused by ${order}`));
   }
 }

@@ -140,13 +140,13 @@ describe('the role for the agent of one host', () => {
     writeFileSync(path('boot'), 'boot-1');
     writeFileSync(path('drain'), 'true');
     const refused = start('--no-coordinate');
-    await refused.seen('"lockstep reboot agent-role a --group web" creates; retrying');
+    await refused.seen('created by "lockstep reboot agent-role a --group web"; retrying');
     await stopped(refused);
     assert.match(await agentRole('a', '--group', 'web'), /user grant-role a reboot-agent-a\n$/);
     await new Auth(root).grantRole('a', 'reboot-agent-a');
 
     const dryRun = await start('--dry-run').done;
-    assert.match(dryRun.stdout.toString(), /checks +green\nslot .*would be granted one at once/);
+    assert.match(dryRun.stdout.toString(), /checks +passing\nslot .*would get a slot immediately/);
 
     let agent = start('--no-coordinate');
     await inState('idle');
@@ -186,7 +186,7 @@ describe('the role for the agent of one host', () => {
     await stopped(agent);
 
     const other = await start('--no-coordinate', '--state-dir', path('other')).done;
-    assert.match(other.stderr, /the id a belongs to another machine/);
+    assert.match(other.stderr, /ID a belongs to another machine/);
     // A dry run finds the directory of the service by itself.
     cpSync(path('state'), path('host/var/lib/lockstep-reboot-agent'), { recursive: true });
     const beside = await start('--dry-run', '--root', path('host'), '--state-dir', stateDirDefault)
@@ -217,7 +217,7 @@ describe('the role for the agent of one host', () => {
     for (const key of others) await assert.rejects(client.put(key, ''), DeniedError, key);
     await client.close();
     const agent = start();
-    await agent.seen('this agent cannot grant slots, because its user has too few rights');
+    await agent.seen('user does not have permission to grant slots');
     await agent.seen('"lockstep reboot serve"');
     writeFileSync(path('drain'), 'true');
     await stopped(agent);
@@ -233,7 +233,7 @@ describe('the role for the agent of one host', () => {
     await agentRole('a');
     assert.deepEqual(await rights.permissionsOf(role), before);
     const text = await agentRole('a', '--group', 'db');
-    assert.match(text, /still registered in the group web/);
+    assert.match(text, /still registered in group web/);
     const agent = start('--no-coordinate', '--group', 'db');
     await until(({ group }) => group === 'db');
     await stopped(agent);

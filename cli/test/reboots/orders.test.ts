@@ -60,8 +60,8 @@ describe('orders and history', () => {
       const paused = await printed(member, 'pause', ...target, '--reason', 'the sale');
       assert.match(paused, new RegExp(`^${what} is paused`));
       assert.match(await printed(member, 'status', 'w1'), /is paused by \S+@\S+: the sale/);
-      assert.equal(await printed(member, 'resume', ...target), `${what} continues\n`);
-      assert.match(await printed(member, 'status', 'w1'), /no coordinator runs/);
+      assert.equal(await printed(member, 'resume', ...target), `${what} is resumed\n`);
+      assert.match(await printed(member, 'status', 'w1'), /no coordinator is running/);
     }
     const kinds = (await entries()).map(({ kind, host, group }) => [kind, host ?? group ?? 'all']);
     const both = (what: string) => [
@@ -75,28 +75,31 @@ describe('orders and history', () => {
     await writeHost(member.client, { id: 'w2', name: 'web-2', group: 'web' });
     assert.match(
       await printed(member, 'now', 'web-2', '--reason', 'a try'),
-      /^web-2 is the next host/,
+      /^web-2 will reboot next/,
     );
     assert.match(
       await printed(member, 'status', 'w2'),
-      /place 1 in line[\s\S]*ordered by \S+: a try/,
+      /position 1 in the queue[\s\S]*ordered by \S+: a try/,
     );
-    assert.match(await printed(member, 'status', 'w1'), /1 host is before it in the group/);
+    assert.match(await printed(member, 'status', 'w1'), /1 host is ahead of it in the queue/);
     await printed(member, 'pause', '--host', 'w2', '--reason', 'a new disk');
     const { stderr, exitCode } = await member.at('reboot', 'now', 'w2');
     assert.equal(exitCode, 0);
-    assert.match(stderr, /w2 is paused by \S+: a new disk; first lockstep reboot resume --host w2/);
+    assert.match(
+      stderr,
+      /w2 is paused by \S+: a new disk; first run lockstep reboot resume --host w2/,
+    );
     await printed(member, 'resume', '--host', 'w2');
   });
 
   test('release removes the slot of a host, and requires a reason', async () => {
     await writeHost(member.client, { id: 'w3', group: 'web', ...holding('41', 'overdue') });
     const without = await member.at('reboot', 'release', 'w3');
-    assertEnds(without, 1, /missing --reason; the history records/);
+    assertEnds(without, 1, /missing --reason; releasing a slot requires a reason/);
     assert.notEqual((await readHost(member.client, 'w3'))?.grant, undefined);
     assert.equal(
       await printed(member, 'release', 'w3', '--reason', 'its board is broken'),
-      'w3 holds no slot any more\n',
+      'w3 no longer holds a slot\n',
     );
     assert.equal((await readHost(member.client, 'w3'))?.grant, undefined);
     const [row] = await entries('--host', 'w3', '--limit', '1');
@@ -105,7 +108,7 @@ describe('orders and history', () => {
       ['released', '41', 'its board is broken'],
     );
     const again = await member.at('reboot', 'release', 'w3', '--reason', 'x');
-    assertEnds(again, 1, /w3 holds no slot: it is idle/);
+    assertEnds(again, 1, /w3 does not hold a slot: it is idle/);
   });
 
   test('decommission removes the host and its slot', async () => {
@@ -129,7 +132,7 @@ describe('orders and history', () => {
     assertEnds(
       await member.at('reboot', 'now', 'twin'),
       1,
-      /2 hosts are named twin: give an id \(t1, t2\)/,
+      /2 hosts are named twin; specify one by ID \(t1, t2\)/,
     );
   });
 
@@ -188,7 +191,7 @@ describe('orders and history', () => {
     await printed(member, 'pause', ...r7);
     await printed(member, 'pause', '--host', 'l2', '--reason', 'a new disk');
     const { stderr } = await member.at('reboot', 'resume', ...r7);
-    assert.match(stderr, /has ended the pause of l2 by \S+: a new disk$/m);
+    assert.match(stderr, /resumed l2, previously paused by \S+: a new disk$/m);
   });
 
   test('confirm accepts the machine that status describes, and asks which if there are several', async () => {
@@ -196,7 +199,7 @@ describe('orders and history', () => {
     const refused = ['b1', 'b2'].map((bootId) => ({ at, why: 'its secret is different', bootId }));
     const host = { id: 'w5', name: 'web-5', group: 'web', ...holding('43', 'rebooting') };
     await writeHost(member.client, host);
-    assertEnds(await member.at('reboot', 'confirm', 'web-5'), 1, /no other machine asks to be/);
+    assertEnds(await member.at('reboot', 'confirm', 'web-5'), 1, /no other machine claims to be/);
     await writeHost(member.client, { ...host, refusedAt: at, refused });
     const shown = await printed(member, 'status', '--group', 'web');
     assert.match(
@@ -210,16 +213,16 @@ describe('orders and history', () => {
     assertEnds(
       await member.at('reboot', 'confirm', 'web-5'),
       1,
-      /several machines ask.*--boot-id b2/,
+      /several machines claim.*--boot-id b2/,
     );
     assert.equal(
       await printed(member, 'confirm', 'web-5', '--boot-id', 'b2', '--reason', 'a new disk'),
-      'web-5 is now the machine in the boot b2 (its secret is different); its agent is accepted when it tries again\n',
+      'web-5 is now the machine with boot ID b2 (its secret is different); its agent will be accepted on its next attempt\n',
     );
     const known = await readHost(member.client, 'w5');
     assert.deepEqual([known?.bootId, known?.grant?.id, known?.refused], ['b2', '43', undefined]);
     const { stderr, exitCode } = await member.at('reboot', 'decommission', 'w5');
-    assert.match(stderr, /its agent still runs, so the host will join again/);
+    assert.match(stderr, /its agent is still running, so the host will rejoin/);
     assert.equal(exitCode, 0);
   });
 
@@ -265,11 +268,11 @@ describe('import', () => {
     const told = await printed(member, ...locksmith);
     assert.equal(
       told,
-      `web (there ""): declared with limit 2
-  ${hashed} (machine id ${machine}): holds a slot, rebooting
-db: declared with limit 1, and paused, since its limit there is 0
+      `web (originally ""): declared with limit 2
+  ${hashed} (machine ID ${machine}): holds a slot, rebooting
+db: declared with limit 1, and paused because its original limit is 0
   named: holds a slot, rebooting
-nothing was written: --apply does it
+nothing was written; use --apply to import
 `,
     );
     assert.equal((await new Maintenance(member.client).status()).header.revision, revision);
@@ -280,7 +283,7 @@ nothing was written: --apply does it
     const guard = await member.client.get(new FleetKeys().guard);
     assert.equal(guard, undefined);
     const told = await printed(member, ...locksmith, '--apply');
-    assert.match(told, /\n {2}named: has a record already, which is kept\ndone\n$/);
+    assert.match(told, /\n {2}named: already has a record, left unchanged\ndone\n$/);
     const host = await readHost(member.client, hashed);
     assert.deepEqual(
       [host?.via, host?.state, host?.group, host?.grant?.id],
@@ -289,17 +292,17 @@ nothing was written: --apply does it
     assert.equal((await readHost(member.client, 'named'))?.version, 'v1', 'not overwritten');
     assert.equal((await member.client.get(new FleetKeys().guard))?.value, '1');
     const shown = await printed(member, 'status');
-    assert.match(shown, /^web: 1 of 2 slots taken/m);
+    assert.match(shown, /^web: 1 of 2 slots in use/m);
     assert.match(
       shown,
-      /^db: .*paused\n {2}reboots wait, because the group "db" is paused by .*: imported from locksmith, where its limit was 0; lockstep reboot resume --group db$/m,
+      /^db: .*paused\n {2}reboots are on hold because group "db" is paused by .*: imported from locksmith, where its limit was 0; to continue, run lockstep reboot resume --group db$/m,
     );
     const history = await printed(member, 'history', '--host', hashed);
     assert.match(history, /imported {2}web\/978a\w+ {2}\(slot 1, .*\): imported from locksmith\n$/);
     const again = await printed(member, ...locksmith, '--apply');
     assert.match(
       again,
-      /declared already, and kept\n {2}978a.*: has a record already, which is kept/,
+      /already declared, left unchanged\n {2}978a.*: already has a record, left unchanged/,
     );
   });
 
@@ -311,7 +314,10 @@ nothing was written: --apply does it
       groups: { imported: string[] }[];
     };
     assert.deepEqual(groups[0]?.imported, holders);
-    assert.match(await printed(member, 'status', '--group', 'big'), /^big: 90 of 100 slots taken/m);
+    assert.match(
+      await printed(member, 'status', '--group', 'big'),
+      /^big: 90 of 100 slots in use/m,
+    );
     const grants = await Promise.all(
       holders.map(async (id) => (await readHost(member.client, id))?.grant?.id),
     );
@@ -328,24 +334,30 @@ describe('a fleet that is not patched', () => {
       const { exitCode, stdout } = await reboot('patched', ...args);
       return `${exitCode} ${stdout}`;
     };
-    assert.equal(await answer(), '5 not known to be patched\nno host has registered\n');
+    assert.equal(await answer(), '5 not known to be patched\nno hosts have registered\n');
     for (const group of ['web', 'db'])
       await printed(member, 'groups', 'set', group, '--limit', '1');
     await writeHost(member.client, { id: 'w1', group: 'web' });
-    assert.match(await answer(), /^0 patched: 1 host needs no reboot\n(not checked: .*\n){2}$/);
+    assert.match(await answer(), /^0 patched: 1 host, no reboot needed\n(not checked: .*\n){2}$/);
     const unknownNeed = { since: Date.now(), why: 'exit code 127' };
     await writeHost(member.client, { id: 'd1', group: 'db', unknownNeed, unfit: 'refused' });
     await writeHost(member.client, { id: 'd2', group: 'db', ...waiting('a new kernel') });
     const text = await answer();
     assert.match(text, /^5 not patched\n/);
-    assert.match(text, /^the group db .* needs you: d1 fails its checks, so d2 waits$/m);
-    assert.match(text, /^1 of 3 hosts wait .*\n {2}db\/d2 for /m);
+    assert.match(
+      text,
+      /^group db .* needs attention: d1 is failing its checks, so d2 is waiting$/m,
+    );
+    assert.match(text, /^1 of 3 hosts are waiting .*\n {2}db\/d2 for /m);
     assert.match(text, /^1 of 3 hosts cannot tell .*\n {2}db\/d1 for .*: exit code 127$/m);
     assert.match(await answer('--group', 'web'), /^0 patched/);
   });
 
   test('now warns of a red host, and takes either a host or a group', async () => {
-    assert.match((await reboot('now', 'd1')).stderr, /a check of d1 is red, so it goes although/);
+    assert.match(
+      (await reboot('now', 'd1')).stderr,
+      /d1 is failing a check, so it will reboot even if/,
+    );
     assert.deepEqual(await json(member, 'now', '--group', 'web'), {
       order: 'now',
       group: 'web',
@@ -358,7 +370,7 @@ describe('a fleet that is not patched', () => {
 
   test('now names the hosts of a group that get no order', async () => {
     await writeHost(member.client, { id: 'w2', group: 'web', ...holding('7', 'verifying') });
-    assert.match((await reboot('now', '--group', 'web')).stderr, /w2 got no order/);
+    assert.match((await reboot('now', '--group', 'web')).stderr, /skipped w2/);
   });
 
   test('resume ends the failure of a host that is in service', async () => {
@@ -374,19 +386,19 @@ describe('a fleet that is not patched', () => {
     await member.client.put(new FleetKeys().breaker('app'), '{}');
     await printed(member, 'pause', '--group', 'web');
     const { stderr } = await reboot('resume', '--all');
-    assert.match(stderr, /app is no longer stopped.*\n.*web does not continue: .* is paused/);
+    assert.match(stderr, /app is no longer halted.*\n.*web is still on hold: .* is paused/);
     await printed(member, 'resume', '--group', 'web');
   });
 
   test('status names the command that confirms a limit above the number of hosts', async () => {
     const { exitCode, stderr } = await reboot('groups', 'set', 'db', '--limit', '25');
-    assert.deepEqual([exitCode, /counts as 1/.test(stderr)], [0, true]);
+    assert.deepEqual([exitCode, /is treated as 1/.test(stderr)], [0, true]);
     await reboot('groups', 'set', 'db', '--gap', '1s', '--yes');
     assert.match(
       await printed(member, 'status'),
-      /25 counts as 1.*: lockstep reboot groups set db --yes$/m,
+      /25 is treated as 1.*: lockstep reboot groups set db --yes$/m,
     );
     await printed(member, 'groups', 'set', 'db', '--yes');
-    assert.match(await printed(member, 'status'), /^db: 1 of 25 slots taken/m);
+    assert.match(await printed(member, 'status'), /^db: 1 of 25 slots in use/m);
   });
 });

@@ -31,7 +31,10 @@ describe('changes of policies that let more hosts go down', () => {
     const args = ['groups', 'set', 'db', '--limit', '25'];
     const refused = await answered('n\n', ...args);
     assert.equal(refused.exitCode, 1);
-    assert.match(refused.stderr, /25 of 3 hosts of the group "db" may be down at once, before: 1/);
+    assert.match(
+      refused.stderr,
+      /25 of 3 hosts in group "db" may be down at the same time \(previously 1\)/,
+    );
     assert.match(refused.stderr, /Continue\? \[y\/N\] lockstep: nothing was written\n$/);
     assert.deepEqual(await limitOf('db'), { limit: { count: 1 } });
     const accepted = await answered('y\n', ...args);
@@ -45,8 +48,8 @@ describe('changes of policies that let more hosts go down', () => {
     await writeHost(member.client, { id: 'd4', group: 'db' });
     const { stderr, exitCode } = await member.at('reboot', 'groups', 'set', 'db', '--limit', '3');
     assert.equal(exitCode, 0);
-    assert.match(stderr, /3 of 4 hosts .* only one host more than before goes down/s);
-    assert.match(stderr, /to take it back: lockstep reboot groups set db --limit 1\n$/);
+    assert.match(stderr, /3 of 4 hosts .* only one extra host will go down/s);
+    assert.match(stderr, /to undo this, run: lockstep reboot groups set db --limit 1\n$/);
     const { limit, past } = await limitOf('db');
     assert.deepEqual([limit, past?.limit], [{ count: 3 }, { count: 1 }]);
     for (const again of [
@@ -64,14 +67,14 @@ describe('changes of policies that let more hosts go down', () => {
   test('a percentage that leaves no host up waits 5 minutes, and a number until it is confirmed', async () => {
     const set = ['reboot', 'groups', 'set', 'db', '--limit'];
     const percentage = await member.at(...set, '100%');
-    assert.match(percentage.stderr, /4 of 4 hosts .* for the next 5m, only one host more/s);
+    assert.match(percentage.stderr, /4 of 4 hosts .* for the next 5m, only one extra host/s);
     const { past, ...policy } = await limitOf('db');
     assert.deepEqual(
       [policy, past?.limit],
       [{ limit: { percent: 100 }, soakMs: 60_000 }, { count: 1 }],
     );
     await member.at(...set, '1');
-    assert.match((await member.at(...set, '100')).stderr, /the limit counts as 1 until/);
+    assert.match((await member.at(...set, '100')).stderr, /the limit is treated as 1 until/);
     await member.at(...set, '1');
   });
 
@@ -91,18 +94,21 @@ describe('changes of policies that let more hosts go down', () => {
     const { stdout } = await member.at(...set, '--limit', '2');
     assert.match(
       stdout.toString(),
-      /^d1 would reboot at once\nd2 would reboot at once\nd3 would wait: 2 hosts are before it/m,
+      /^d1 would reboot immediately\nd2 would reboot immediately\nd3 would wait: 2 hosts are ahead of it/m,
     );
     const unasked = await member.at(...set, '--condition', 'command:true');
-    assert.match(unasked.stdout.toString(), /^d1 would reboot at once, if the conditions hold/m);
+    assert.match(
+      unasked.stdout.toString(),
+      /^d1 would reboot immediately if the conditions are met/m,
+    );
     const closed = await member.at(...set, '--window', '2100-01-01 02:00-04:00');
     assert.match(
       closed.stdout.toString(),
-      /^d2 would wait: it is outside of its windows .*; 1 host is before it in the group$/m,
+      /^d2 would wait: the maintenance window is closed .*; 1 host is ahead of it in the queue$/m,
     );
     assert.deepEqual(await limitOf('db'), { limit: { count: 1 }, soakMs: 60_000 });
     const fleet = await member.at('reboot', 'fleet', 'set', '--limit', '1', '--dry-run');
-    assert.match(fleet.stdout.toString(), /^d1 would reboot at once$/m);
+    assert.match(fleet.stdout.toString(), /^d1 would reboot immediately$/m);
     assert.equal(await member.client.get('reboot/fleet'), undefined);
   });
 
@@ -110,11 +116,11 @@ describe('changes of policies that let more hosts go down', () => {
     const set = ['reboot', 'fleet', 'set'];
     await member.at(...set, '--limit', '1');
     const { stderr } = await member.at(...set, '--limit', '3', '--write-off', '2');
-    assert.match(stderr, /take it back: lockstep reboot fleet set --limit 1 --write-off 0\n$/);
+    assert.match(stderr, /undo this, run: lockstep reboot fleet set --limit 1 --write-off 0\n$/);
     const back = await member.at(...set, '--limit', '1', '--write-off', '0');
     assert.deepEqual([back.stderr, back.exitCode], ['', 0]);
     const none = await member.at(...set, '--no-limit');
-    assert.match(none.stderr, /take it back: lockstep reboot fleet set --limit 1\n$/);
+    assert.match(none.stderr, /undo this, run: lockstep reboot fleet set --limit 1\n$/);
     await member.at(...set, '--yes');
   });
 });

@@ -44,14 +44,14 @@ describe('reboots of a store that requires a login', () => {
       member,
     );
     await server.seen('serves FleetLock');
-    await agent.seen('runs for');
+    await agent.seen('started on');
     await setGroupsUntil(server.said('group set'));
     const auth = new Auth(member.client);
     await auth.addUser('root', 'secret');
     await auth.grantRole('root', 'root');
     await auth.enable();
-    await server.said('the store requires a login');
-    await agent.seen('the store requires a login');
+    await server.said('the store requires authentication');
+    await agent.seen('the store requires authentication');
     const env = { ...member.env, LOCKSTEP_USER: 'root:secret' };
     await startLockstep(['auth', 'disable'], { env }).done;
     await setGroupsUntil(server.said('group set group after'), 'after');
@@ -102,6 +102,6 @@ describe('reboots of a store that requires a login', () => {
     for (const once of ['authentication failed', 'permission denied']) {
       assert.equal(stderr.split(once).length, 2, stderr);
     }
-    assert.doesNotMatch(stderr, /no member answers/);
+    assert.doesNotMatch(stderr, /no response from the cluster/);
   });
 });

@@ -54,7 +54,7 @@ describe('groups and fleet', () => {
       '--check',
       'key:apps/{id}',
     );
-    assert.match(set.stderr, /with the join token may not read that key/);
+    assert.match(set.stderr, /with the join token cannot read that key/);
     assert.deepEqual(await json(member, 'groups', 'get', 'web'), {
       name: 'web',
       limit: { percent: 20 },
@@ -104,15 +104,15 @@ describe('groups and fleet', () => {
     assert.equal(outcome.exitCode, 0);
     assert.match(
       outcome.stderr,
-      /^lockstep: no host of the group never will ever reboot: .* in the past/,
+      /^lockstep: no host in group never will ever reboot: .* in the past/,
     );
     const all = ['--blackout', 'daily 00:00-24:00'];
     const fleet = await member.at('reboot', 'fleet', 'set', ...all);
-    assert.match(fleet.stderr, /^lockstep: no host of the fleet will ever reboot/);
+    assert.match(fleet.stderr, /^lockstep: no host in the fleet will ever reboot/);
     const group = await member.at('reboot', 'groups', 'set', 'dark', '--limit', '1');
     assert.match(
       group.stderr,
-      /no host of the group dark will ever reboot/,
+      /no host in group dark will ever reboot/,
       'the blackout of the fleet',
     );
     await printed(member, 'fleet', 'set', '--no-blackouts');
@@ -125,7 +125,7 @@ describe('groups and fleet', () => {
     const refused = await member.at('reboot', ...remove);
     assertEnds(refused, 1, /has 1 host, such as o1; .*lockstep reboot decommission o1/);
     await printed(member, 'decommission', 'o1');
-    assert.equal(await printed(member, ...remove), 'the group old is removed\n');
+    assert.equal(await printed(member, ...remove), 'removed group old\n');
     assertEnds(await member.at('reboot', ...remove), 1, /unknown group "old"/);
     assert.doesNotMatch(await printed(member, 'status'), /^old:/m);
     assert.match(await printed(member, 'history', '--group', 'old'), /group removed {2}old/);
@@ -136,10 +136,13 @@ describe('groups and fleet', () => {
     await member.client.put(keys.host('bad'), '{"id":"bad"}');
     await member.client.put(keys.group('odd'), 'no policy');
     const shown = await printed(member, 'status');
-    assert.match(shown, /hosts\/bad cannot be read: .*; lockstep reboot decommission bad$/m);
     assert.match(
       shown,
-      /groups\/odd cannot be read: .*; lockstep reboot groups set odd --limit 1$/m,
+      /hosts\/bad cannot be read: .*; to remove it, run: lockstep reboot decommission bad$/m,
+    );
+    assert.match(
+      shown,
+      /groups\/odd cannot be read: .*; to replace it, run: lockstep reboot groups set odd --limit 1$/m,
     );
     await printed(member, 'decommission', 'bad');
     await printed(member, 'groups', 'remove', 'odd');
@@ -161,7 +164,7 @@ describe('groups and fleet', () => {
     assertEnds(
       limitless,
       1,
-      /the group new needs a limit: how many of its hosts may be down at once/,
+      /group new needs a limit on how many of its hosts may be down at the same time/,
     );
   });
 });
@@ -200,16 +203,16 @@ describe('status', () => {
     await fill();
     const shown = await printed(member, 'status');
     for (const line of [
-      /^the fleet: 7 hosts, 2 groups, 2 hold a slot, 3 wait, \d down$/m,
-      /^web: 4 of 2 slots taken \(2 by hosts that are not up\), 6 hosts, open$/m,
-      /^ {2}w2 is not back in time, and w4 and w6 give no sign of life, so w4 and web-3 wait$/m,
+      /^the fleet: 7 hosts, 2 groups, 2 holding a slot, 3 waiting, \d down$/m,
+      /^web: 4 of 2 slots in use \(2 by hosts that are not up\), 6 hosts, open$/m,
+      /^ {2}w2 is overdue, and w4 and w6 are not responding, so w4 and web-3 are waiting$/m,
       /^ {2}rebooting +web-1 +for 1 min +v1 +a new kernel$/m,
-      /^ {2}overdue \(rebooting\) +w2 +for 1 min +not back in time; it reboots for: a new kernel; look at its console, and only if it cannot come back: lockstep reboot decommission w2$/m,
-      /^ {2}1\. +web-3 +waits for 1 min: +see above$/m,
-      /^ {2}- +w4 +waits for 1 min: +its agent is not connected: start it, or .* lockstep reboot decommission w4; see above$/m,
-      /^ {2}down +w6 +its agent gives no sign of life; start it, or if it is gone: lockstep reboot decommission w6$/m,
+      /^ {2}overdue \(rebooting\) +w2 +for 1 min +not back in time; reboot reason: a new kernel; check its console, and only if it cannot be recovered, run: lockstep reboot decommission w2$/m,
+      /^ {2}1\. +web-3 +waiting for 1 min: +see above$/m,
+      /^ {2}- +w4 +waiting for 1 min: +its agent is not connected; start the agent, or .* lockstep reboot decommission w4; see above$/m,
+      /^ {2}down +w6 +its agent is not responding; start the agent, or if the host is gone, run: lockstep reboot decommission w6$/m,
       /^ {2}idle +w5$/m,
-      /^wbe: 0 of 0 slots taken, 1 host, not declared, needs you\n {2}\S+ waits, because the group "wbe" is not declared: lockstep reboot groups set wbe --limit 1$/m,
+      /^wbe: 0 of 0 slots in use, 1 host, not declared, needs attention\n {2}\S+ is waiting because group "wbe" is not declared; to declare it, run: lockstep reboot groups set wbe --limit 1$/m,
     ]) {
       assert.match(shown, line);
     }
@@ -219,23 +222,26 @@ describe('status', () => {
   test('status HOST prints all reasons why the host does not reboot', async () => {
     const shown = await printed(member, 'status', 'w4');
     assert.match(shown, /^w4, group web: waiting for 1 min\n/);
-    assert.match(shown, /asks for a reboot: evil \\x1b\[2J text\n/);
+    assert.match(shown, /reboot requested: evil \\x1b\[2J text\n/);
     assert.match(
       shown,
-      /why it does not reboot:\n {2}no coordinator runs: the agents elect .*\n {2}its agent is not connected: .*\n {2}w2 is not back in time, .*\n$/,
+      /why it is not rebooting:\n {2}no coordinator is running; the agents should elect .*\n {2}its agent is not connected; .*\n {2}w2 is overdue, .*\n$/,
     );
     assert.match(
       await printed(member, 'status', 'web-1'),
-      /^web-1 \(id w1\), group web: rebooting .*\n[\s\S]*has the slot 7 for 2 min\n$/,
+      /^web-1 \(id w1\), group web: rebooting .*\n[\s\S]*has held slot 7 for 2 min\n$/,
     );
     assert.match(
       await printed(member, 'status', 'w2'),
-      /until it serves again; look at its console, and only if it cannot come back: lockstep reboot decommission w2\n$/,
+      /until it is back in service; check its console, and only if it cannot be recovered, run: lockstep reboot decommission w2\n$/,
     );
-    assert.match(await printed(member, 'status', 'w5'), /its agent sees no need for a reboot\n$/);
+    assert.match(
+      await printed(member, 'status', 'w5'),
+      /its agent reports that no reboot is needed\n$/,
+    );
     assert.match(
       await printed(member, 'status', 'w6'),
-      /no sign of life, so nobody knows whether .*\nstart it, or if it is gone: lockstep reboot decommission w6\n$/,
+      /not responding, so it is unknown whether .*\nstart the agent, or if the host is gone, run: lockstep reboot decommission w6\n$/,
     );
     const { host, group } = (await json(member, 'status', 'web-3')) as {
       readonly host: { readonly whyNot: readonly { readonly kind: string }[] };
@@ -254,7 +260,7 @@ describe('status', () => {
     );
     assert.ok(
       rows.some((row) =>
-        /│ web │ │ w4 │ 1 min │ .* │ no coordinator runs: .*; its agent is not connected: .*; w2 is not back/.test(
+        /│ web │ │ w4 │ 1 min │ .* │ no coordinator is running; .*; its agent is not connected; .*; w2 is overdue/.test(
           row,
         ),
       ),
@@ -269,11 +275,11 @@ describe('status', () => {
     }
     assert.match(
       await printed(member, 'status'),
-      /^ {2}and 2 more wait: lockstep reboot status --group long$/m,
+      /^ {2}and 2 more waiting: lockstep reboot status --group long$/m,
     );
     assert.match(
       await printed(member, 'status', '--group', 'long'),
-      /^ {2}12\. +l11 .*: +11 hosts are before it in the group; see above$/m,
+      /^ {2}12\. +l11 .*: +11 hosts are ahead of it in the queue; see above$/m,
     );
   });
 
@@ -283,7 +289,10 @@ describe('status', () => {
     await printed(member, 'pause', '--host', 'c3');
     const shown = await printed(member, 'status');
     assert.match(shown, /^ {2}idle +c3 +paused: lockstep reboot resume --host c3$/m);
-    assert.match(shown, /^ {2}11 more need no reboot: lockstep reboot status --group calm$/m);
+    assert.match(
+      shown,
+      /^ {2}11 more with no reboot needed: lockstep reboot status --group calm$/m,
+    );
     assert.match(await printed(member, 'status', '--group', 'calm'), /^ {2}idle +c11$/m);
   });
 
@@ -300,7 +309,7 @@ describe('status', () => {
     await lines.seen('web/w5: draining, a new kernel');
     await whole.seen('"state":"draining"');
     await member.client.delete(new FleetKeys().host('w5'));
-    await lines.seen('web/w5: gone');
+    await lines.seen('web/w5: removed');
     for (const running of [lines, whole]) running.stop('SIGINT');
     const { stdout, exitCode } = await lines.done;
     assert.equal(exitCode, 0);

@@ -38,12 +38,12 @@ export function fleetActions({ paused }: FleetStatus): Action[] {
     label: 'Resume',
     title: 'Resume the whole fleet',
     effects: [
-      `Ends the pause (by ${orderText(paused)}).`,
-      'Stopped groups and versions, and pauses of single groups and hosts stay.',
+      `Lifts the pause (by ${orderText(paused)}).`,
+      'Halted rollouts, blocked versions, and individually paused groups and hosts are not affected.',
     ],
     key: keys.fleetPause,
     deed: 'resumed the whole fleet',
-    run: order((operator, reason) => operator.resume('fleet', reason), 'The fleet continues.'),
+    run: order((operator, reason) => operator.resume('fleet', reason), 'Fleet resumed.'),
   };
   return ofStatus([resume], fleetActions);
 }
@@ -59,46 +59,43 @@ export function groupActions(group: GroupStatus): Action[] {
 function pauseGroup({ name: group }: GroupStatus): Action {
   return {
     label: 'Pause',
-    title: `Pause the group ${group}`,
+    title: `Pause group ${group}`,
     effects: [
-      'No host of the group gets a slot until you resume it.',
-      'Hosts that have a slot and have not gone down yet give it back. Reboots that have begun continue.',
+      'No host in the group will get a slot until you resume it.',
+      'Hosts that hold a slot but have not gone down yet will release it. Reboots already in progress will continue.',
     ],
     key: keys.groupPause(group),
-    deed: `paused the group ${group}`,
-    run: order(
-      (operator, reason) => operator.pause({ group }, reason),
-      `The group ${group} is paused.`,
-    ),
+    deed: `paused group ${group}`,
+    run: order((operator, reason) => operator.pause({ group }, reason), `Group ${group} paused.`),
   };
 }
 
 function resumeGroup({ name: group, paused, isBreakerOpen }: GroupStatus): Action {
   return {
     label: 'Resume',
-    title: `Resume the group ${group}`,
+    title: `Resume group ${group}`,
     effects:
       paused === undefined
         ? [
-            'Ends the stop of the group, and its earlier failures no longer count. Stopped versions stay stopped.',
+            "Restarts the halted rollout and clears the group's failures. Blocked versions stay blocked.",
           ]
         : [
-            `Ends the pause (by ${orderText(paused)}).`,
+            `Lifts the pause (by ${orderText(paused)}).`,
             isBreakerOpen
-              ? 'The group stays stopped until you resume it once more.'
-              : 'Hosts get slots again, within the limit and the windows.',
+              ? 'The rollout stays halted until you resume the group a second time.'
+              : 'Hosts can get slots again, subject to the limit and maintenance windows.',
           ],
     risk:
       paused === undefined
-        ? 'Failed reboots have stopped this group. If their cause remains, more hosts will fail.'
+        ? 'Failed reboots halted this rollout. If the cause has not been fixed, more hosts will fail.'
         : undefined,
     key: keys.groupPause(group),
-    deed: `resumed the group ${group}`,
+    deed: `resumed group ${group}`,
     run: order(
       (operator, reason) => operator.resume({ group }, reason),
       paused !== undefined && isBreakerOpen
-        ? `The group ${group} is no longer paused, but it is still stopped.`
-        : `The group ${group} continues.`,
+        ? `Group ${group} is no longer paused, but its rollout is still halted.`
+        : `Group ${group} resumed.`,
     ),
   };
 }
@@ -107,19 +104,19 @@ export function versionActions(version: string, status: FleetStatus): Action[] {
   const { paused } = status.stoppedVersions?.find((one) => one.version === version) ?? {};
   const resume: Action = {
     label: 'Resume',
-    title: `Resume the reboots into ${version}`,
+    title: `Resume reboots into ${version}`,
     effects: [
       ...(paused === undefined
         ? []
-        : [`Ends the pause of this version (by ${orderText(paused)}).`]),
-      'Earlier failures no longer stop this version, in any group.',
+        : [`Lifts the pause on this version (by ${orderText(paused)}).`]),
+      'Earlier failures will no longer block this version in any group.',
     ],
-    risk: 'If the version has caused the failures, more hosts will fail.',
+    risk: 'If this version caused the failures, more hosts will fail.',
     key: keys.versionPause(version),
-    deed: `resumed the reboots into ${version}`,
+    deed: `resumed reboots into ${version}`,
     run: order(
       (operator, reason) => operator.resume({ version }, reason),
-      `Hosts may reboot into ${version} again.`,
+      `Hosts can reboot into ${version} again.`,
     ),
   };
   return ofStatus([resume], (later) => versionActions(version, later));
@@ -142,14 +139,14 @@ function pauseHost(host: HostStatus): Action {
   const [{ id }, name] = [host, hostName(host)];
   return {
     label: 'Pause',
-    title: `Pause the host ${name}`,
+    title: `Pause host ${name}`,
     effects: [
-      'It gets no slot until you resume it.',
-      'If it has a slot and has not gone down yet, it gives the slot back.',
+      'It will not get a slot until you resume it.',
+      'If it holds a slot but has not gone down yet, it will release the slot.',
     ],
     key: keys.hostPause(id),
-    deed: `paused the host ${name}`,
-    run: order((operator, reason) => operator.pause({ host: id }, reason), `${name} is paused.`),
+    deed: `paused host ${name}`,
+    run: order((operator, reason) => operator.pause({ host: id }, reason), `${name} paused.`),
   };
 }
 
@@ -157,15 +154,15 @@ function resumeHost(host: HostStatus): Action {
   const [{ id, isQuarantined, paused }, name] = [host, hostName(host)];
   return {
     label: 'Resume',
-    title: `Resume the host ${name}`,
+    title: `Resume host ${name}`,
     effects: [
-      ...(paused === undefined ? [] : [`Ends the pause (by ${orderText(paused)}).`]),
-      `${isQuarantined ? 'Ends its stop, so that it' : 'It'} can get a slot again.`,
-      'Cancels an earlier order to reboot now.',
+      ...(paused === undefined ? [] : [`Lifts the pause (by ${orderText(paused)}).`]),
+      `${isQuarantined ? 'Lifts its quarantine so that it' : 'It'} can get a slot again.`,
+      'Cancels any pending request to reboot it now.',
     ],
     key: keys.hostPause(id),
-    deed: `resumed the host ${name}`,
-    run: order((operator, reason) => operator.resume({ host: id }, reason), `${name} continues.`),
+    deed: `resumed host ${name}`,
+    run: order((operator, reason) => operator.resume({ host: id }, reason), `${name} resumed.`),
   };
 }
 
@@ -175,18 +172,18 @@ function rebootNow(host: HostStatus): Action {
     label: 'Reboot now',
     title: `Reboot ${name} now`,
     effects: [
-      `It reboots before all other hosts of ${group}, even if it needs no reboot.`,
+      `It will reboot ahead of all other hosts in ${group}, even if it does not need a reboot.`,
       'Limits, windows, pauses and checks still apply.',
-      ...(paused === undefined ? [] : ['It is paused: resume it first, and then give this order.']),
+      ...(paused === undefined ? [] : ['It is paused. Resume it first, then request the reboot.']),
     ],
     risk:
       red &&
-      `A check is red (${red}), so it goes although other hosts are down, and even if it still serves.`,
+      `A check is failing (${red}), so it will reboot even if other hosts are down or it is still serving traffic.`,
     key: keys.now(id),
-    deed: `ordered a reboot of ${name}`,
+    deed: `requested a reboot of ${name}`,
     run: order(
       (operator, reason) => operator.now(id, reason),
-      `${name} is the next host of ${group} to reboot.`,
+      `${name} will reboot next in ${group}.`,
     ),
   };
 }
@@ -195,26 +192,26 @@ function release(host: HostStatus): Action {
   const [{ id, group, via }, name] = [host, hostName(host)];
   return {
     label: 'Release slot',
-    title: `Release the slot of ${name}`,
+    title: `Release the slot held by ${name}`,
     effects: [
-      `Its reboot counts as over, so that other hosts of ${group} can reboot.`,
+      `Its reboot is treated as finished, so other hosts in ${group} can reboot.`,
       ...(via === 'agent'
         ? [
-            'While its checks are red or its agent is not connected, it still counts against the limit.',
+            'It still counts against the limit while its checks are failing or its agent is disconnected.',
           ]
         : []),
     ],
     risk:
       via === 'agent'
-        ? 'Do this only if the host cannot give the slot back itself. It does so when its checks stay green.'
-        : 'If the host is still down, one more host than the limit may be down at the same time.',
+        ? 'Do this only if the host cannot release the slot itself, which it does once its checks keep passing.'
+        : 'If the host is still down, the group may exceed its limit by one host.',
     needsReason: true,
     basis: [host.grant?.id, host.bootId],
     key: keys.host(id),
-    deed: `released the slot of ${name}`,
+    deed: `released the slot held by ${name}`,
     run: order(
       (operator, reason) => operator.release(id, reason),
-      `${name} holds no slot any more.`,
+      `${name} no longer holds a slot.`,
     ),
   };
 }
@@ -224,16 +221,16 @@ function remove(host: HostStatus): Action {
   const [{ id, group }, name] = [host, hostName(host)];
   return {
     label: 'Remove',
-    title: `Remove the host ${name}`,
+    title: `Remove host ${name}`,
     effects: [
-      `It no longer counts against the limit of ${group}, and loses its slot.`,
-      'When its agent is started again, it registers as a new host.',
+      `It loses its slot and no longer counts against the limit for ${group}.`,
+      'If its agent starts again, it will register as a new host.',
     ],
-    risk: `Do this only if the group can serve without ${name} while another host reboots.`,
+    risk: `Do this only if the group can handle its traffic without ${name} while another host reboots.`,
     needsReason: true,
     basis: [host.grant?.id, host.bootId],
     key: keys.host(id),
-    deed: `removed the host ${name}`,
-    run: order((operator, reason) => operator.decommission(id, reason), `${name} is removed.`),
+    deed: `removed host ${name}`,
+    run: order((operator, reason) => operator.decommission(id, reason), `${name} removed.`),
   };
 }

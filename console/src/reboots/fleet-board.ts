@@ -180,7 +180,7 @@ export class FleetBoard {
         if (this.#shown === 'hosts') this.#changed();
       }
     } catch (error) {
-      this.#historyFault = failureText(error, 'read the history of the fleet');
+      this.#historyFault = failureText(error, "read the fleet's history");
       this.#changed();
     }
     this.#followsHistory = false;
@@ -195,7 +195,7 @@ export class FleetBoard {
       this.refresh();
     };
     return feed.follow(changed, signal, (error) => {
-      this.#fault = failureText(error, 'read the records of the fleet');
+      this.#fault = failureText(error, "read the fleet's records");
       this.#changed();
     });
   }
@@ -206,7 +206,7 @@ export class FleetBoard {
  * coordinator checks all members.
  */
 function memberFaultOf({ status, members }: ClusterBoard): string | undefined {
-  if (status?.leaderId === null) return 'the members have no leader';
+  if (status?.leaderId === null) return 'the cluster has no leader';
   const voters = members.filter(({ isLearner }) => !isLearner).length;
   return voters === 0 ? undefined : voterFault(voters);
 }

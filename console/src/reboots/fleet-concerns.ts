@@ -33,18 +33,20 @@ export function fleetConcerns({ status, groups }: FleetPicture): Concern[] {
   return [
     ...problems
       .filter(({ kind }) => kind === 'undelivered')
-      .map((one) => ofFleet('Messages do not arrive', failureText(problemText(one)))),
+      .map((one) =>
+        ofFleet('Notifications are not being delivered', failureText(problemText(one))),
+      ),
     ...status.hosts.flatMap((host) => hostConcern(host, status.at) ?? []),
     ...problems.flatMap(({ version, why, cure }) =>
       version === undefined
         ? []
         : ofFleet(
-            `Version ${version} is stopped`,
+            `Version ${version} is blocked`,
             failureText(`${why}; ${cure}`),
             versionActions(version, status),
           ),
     ),
-    ...(standstill ? [ofFleet('The fleet waits for you', failureText(standstill.why))] : []),
+    ...(standstill ? [ofFleet('The fleet needs attention', failureText(standstill.why))] : []),
     ...(paused === undefined
       ? []
       : [ofFleet('The fleet is paused', failureText(paused.message), fleetActions(status))]),
@@ -77,8 +79,9 @@ export function hostConcern(host: HostStatus, now: number): Concern | undefined 
     actions,
   });
   if (kind === 'failed') return concern(failedText(host.failure?.version), why);
-  if (kind === 'quarantined') return concern('is stopped', why);
-  if (kind !== 'overdue') return concern('has two machines', refusalTexts(host, now)[0] ?? why);
+  if (kind === 'quarantined') return concern('is quarantined', why);
+  if (kind !== 'overdue')
+    return concern('shares its ID with another machine', refusalTexts(host, now)[0] ?? why);
   const cause = firstOf(problems, 'absent', 'red');
   const detail = `it is still ${overdueIn ?? 'away'}${cause ? `, and ${cause.why}` : ''}`;
   return concern('is overdue', detail);
@@ -95,7 +98,7 @@ function groupConcern({ status, hosts }: GroupPicture, fleet: FleetStatus): Conc
   const blocker = block === 'full' ? hosts.find(isDown) : undefined;
   return {
     level: isBreakerOpen ? 'bad' : 'warn',
-    title: `Group ${name} ${isBreakerOpen ? 'is stopped' : 'waits for you'}`,
+    title: `Group ${name} ${isBreakerOpen ? 'is halted' : 'needs attention'}`,
     address: viewAddress('fleet', blocker?.id ?? standstill?.host),
     detail: failureText(why),
     since: standstill?.since,
@@ -121,7 +124,7 @@ const warnings: readonly Warning[] = [
   },
   { what: ['is not patched', 'are not patched'], kind: 'outdated' },
   { what: ['cannot be drained', 'cannot be drained'], kind: 'no-balancer' },
-  { what: ['gave its slot back', 'gave their slots back'], kind: 'gave-back' },
+  { what: ['returned its slot', 'returned their slots'], kind: 'gave-back' },
 ];
 
 /** More hosts with the same warning share a line. */
@@ -150,7 +153,7 @@ function warningsOf({ hosts }: FleetStatus): Concern[] {
     const [first] = concerns;
     if (first === undefined || found.length <= linesMax) return concerns;
     const title = `${countOf(found.length, 'host')} ${several}`;
-    const detail = `${found.slice(0, linesMax).map(hostName).join(', ')} and others. The first: ${first.detail}`;
+    const detail = `${found.slice(0, linesMax).map(hostName).join(', ')} and others. For example: ${first.detail}`;
     return [{ ...first, title, detail, actions: [] }];
   });
 }

@@ -62,7 +62,7 @@ function slotsText({ taken, slots }: GroupStatus, hosts: readonly HostStatus[]):
   const others = hosts.filter(({ state }) => !rebooting.has(state));
   const granted = hosts.length - others.length;
   const shown = Math.max(granted, Math.min(taken, slots));
-  const parts = [`${countText(shown)} of ${countOf(slots, 'slot')} taken`];
+  const parts = [`${countText(shown)} of ${countOf(slots, 'slot')} in use`];
   if (granted > slots) parts.push('over the limit');
   if (taken > granted) {
     const absent = others.filter(({ isAlive }) => !isAlive).length;

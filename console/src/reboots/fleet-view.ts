@@ -80,10 +80,10 @@ function overview({ status: { hosts, at } }: FleetPicture): TemplateResult {
       <span class="quiet">${signText(host.state)} for ${secondsText((at - host.since) / 1000)}</span>
     </li>`;
   return html`
-    <div class="bar"><h2>${busy.length === 0 ? 'No host reboots or waits' : 'Now and next'}</h2></div>
+    <div class="bar"><h2>${busy.length === 0 ? 'No hosts are rebooting or waiting' : 'Now and next'}</h2></div>
     <ol class="next">${inOrder.slice(0, hostsInOverview).map(line)}</ol>
     ${busy.length > hostsInOverview ? html`<p class="quiet">${countText(busy.length - hostsInOverview)} more</p>` : nothing}
-    <p class="quiet">Choose a host to see its state, and why it waits.</p>`;
+    <p class="quiet">Select a host to see its state and why it is waiting.</p>`;
 }
 
 function board(console: Console, fleet: FleetBoard, picture: FleetPicture): TemplateResult {
@@ -118,10 +118,10 @@ function board(console: Console, fleet: FleetBoard, picture: FleetPicture): Temp
     );
   };
   return html`
-    ${blocks.slice(0, blocksShown).map(({ message }) => html`<p class="notice">All reboots wait: ${withHostLinks(message, picture)}</p>`)}
+    ${blocks.slice(0, blocksShown).map(({ message }) => html`<p class="notice">All reboots are on hold: ${withHostLinks(message, picture)}</p>`)}
     ${blocks.length > blocksShown ? html`<p class="quiet">${countText(blocks.length - blocksShown)} more reasons</p>` : nothing}
     ${versionBlocks.slice(0, blocksShown).map(({ message }) => html`<p class="notice">${failureText(message)}</p>`)}
-    ${fleet.historyFault && html`<p class="quiet">There is no timeline. ${fleet.historyFault}</p>`}
+    ${fleet.historyFault && html`<p class="quiet">The timeline is unavailable. ${fleet.historyFault}</p>`}
     <div class="groups" @focusin=${choose} @click=${choose} @keydown=${moveInGrid}>
       ${repeat(
         groups,
@@ -205,7 +205,7 @@ function groupTags({ blocks, isBreakerOpen, paused }: GroupStatus): TemplateResu
   const undeclared = blocks.find(({ kind }) => kind === 'undeclared_group');
   return html`
     ${undeclared === undefined ? nothing : tag('bad', 'not declared', undeclared.message)}
-    ${isBreakerOpen ? tag('bad', 'stopped', '') : nothing}
+    ${isBreakerOpen ? tag('bad', 'halted', '') : nothing}
     ${paused === undefined ? nothing : tag('warn', `paused${paused.until === undefined ? '' : ` until ${momentText(paused.until)}`} by ${orderText(paused)}`, momentText(paused.at))}
     ${window === undefined ? nothing : tag('warn', window.until === undefined ? 'window never opens' : `window closed until ${momentText(window.until)}`, window.message)}`;
 }
@@ -249,8 +249,8 @@ function cell(host: HostStatus, { tabbed, fleet: { chosen }, picture }: Shown): 
 /** Returns what is wrong with a host whose state does not say so. */
 function doubtOf({ grant, problems, unfitCause }: HostStatus): string | undefined {
   if (grant !== undefined) return undefined;
-  if (firstOf(problems, 'red')) return unfitCause ? 'out of its balancer' : 'a check is red';
-  return firstOf(problems, ...doubtKinds) && 'cannot tell';
+  if (firstOf(problems, 'red')) return unfitCause ? 'out of rotation' : 'check failing';
+  return firstOf(problems, ...doubtKinds) && 'status unknown';
 }
 
 function markLines(host: HostStatus): TemplateResult | typeof nothing {

@@ -61,7 +61,7 @@ export function hostDetail(
   if (host === undefined) {
     return html`
       <div class="title"><h2>${id}</h2>${close}</div>
-      <p class="notice" role="status">This host is not registered any more.</p>`;
+      <p class="notice" role="status">This host is no longer registered.</p>`;
   }
   const { at } = picture.status;
   const key = bytesFromText(fleet.keyOf(id));
@@ -80,7 +80,7 @@ export function hostDetail(
     <div class="actions">${actionButtons(console, hostActions(host))}</div>
     <dl class="pairs">${facts(console, host)}</dl>
     ${entries.length === 0 ? nothing : html`<section class="history" aria-label="History"><h3>History</h3><ol>${entries.map((entry) => historyItem(console, entry))}</ol></section>`}
-    ${key && html`<p class="details"><a href=${fragmentOf(keyAddress(key, true))}>Open its record</a></p>`}`;
+    ${key && html`<p class="details"><a href=${fragmentOf(keyAddress(key, true))}>View record</a></p>`}`;
 }
 
 function trouble(console: Console, host: HostStatus, now: number): TemplateResult | typeof nothing {
@@ -128,7 +128,7 @@ function whyNot(
       <li><span>${withHostLinks(console.shownText(message), picture)}</span>${links.length === 0 ? nothing : html` (${links}${holders.length > holdersShown ? ', …' : ''})`}
         ${until === undefined ? nothing : html`<span class="quiet">until ${momentText(until)}</span>`}</li>`;
   };
-  return html`<div class="why-not"><h3>Why it has no slot yet</h3><ul>${blocks.map(reason)}</ul></div>`;
+  return html`<div class="why-not"><h3>Why it is waiting</h3><ul>${blocks.map(reason)}</ul></div>`;
 }
 
 function historyItem(console: Console, entry: HistoryEntry): TemplateResult {
@@ -149,31 +149,31 @@ function facts(console: Console, host: HostStatus): readonly (TemplateResult | t
       : html`<dt>${name}</dt><dd>${console.shownText(value)}</dd>`;
   const moment = (time: number | undefined) => (time === undefined ? undefined : momentText(time));
   return [
-    fact('Reboot for', request?.reason),
-    fact('Cannot tell its need', host.unknownNeed?.why),
-    fact('Asked', moment(request?.at)),
+    fact('Reboot reason', request?.reason),
+    fact('Patch status', host.unknownNeed?.why),
+    fact('Requested', moment(request?.at)),
     fact('Position', position === undefined ? undefined : `${countText(position)} in its group`),
     fact('Grant', grant?.id),
     fact('Granted', moment(grant?.at)),
     fact('Start by', moment(grant?.startBy)),
     fact('Reboot by', moment(grant?.rebootBy)),
-    fact('Overdue in', host.overdueIn),
+    fact('Overdue while', host.overdueIn),
     fact(
       'Last failure',
       host.state === 'failed'
         ? undefined
         : failure && `${failure.reason} (${momentText(failure.at)})`,
     ),
-    fact(host.unfitCause === undefined ? 'Red check' : 'Balancer', host.unfit),
-    fact('Gave back', request?.gaveBack),
+    fact(host.unfitCause === undefined ? 'Failing check' : 'Balancer', host.unfit),
+    fact('Slot returned', request?.gaveBack),
     fact('Paused by', paused && orderText(paused)),
     fact('Reboots', loop && loop.boots > 0 ? `${loop.boots} for ${loop.cause}` : undefined),
     fact('Version', host.version),
     fact('Target', request?.target),
     fact('Group', host.group),
     fact('Zone', host.zone),
-    fact('Id', host.id),
-    fact('Boot id', host.bootId),
+    fact('ID', host.id),
+    fact('Boot ID', host.bootId),
     fact('Client', host.via === 'agent' ? 'agent' : 'FleetLock'),
     fact('Member', host.member),
   ];

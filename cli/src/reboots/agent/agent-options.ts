@@ -3,48 +3,52 @@ import { type OptionsOf, repeated } from '../../shell/index.ts';
 export const stateDirDefault = '/var/lib/lockstep-reboot';
 
 export const agentOptions = {
-  '--group <name>': { help: 'group of this host', required: true },
-  '--zone <zone>': 'rack or region of this host',
-  '--id <id>': 'id of this host in the fleet (a hash of the machine id)',
-  '--name <name>': 'name of this host in reports (the host name)',
-  '--label <label>': { help: 'NAME=VALUE, to select hosts by; can be repeated', collect: repeated },
-  '--member <name>': 'name of the store member on this host (found by its address)',
-  '--no-member': 'do not look for a member of the store on this host',
+  '--group <name>': { help: 'group that this host belongs to', required: true },
+  '--zone <zone>': "this host's rack or region",
+  '--id <id>': "this host's ID in the fleet (a hash of the machine ID)",
+  '--name <name>': "this host's display name (the hostname)",
+  '--label <label>': {
+    help: 'NAME=VALUE label for selecting hosts; can be repeated',
+    collect: repeated,
+  },
+  '--member <name>': 'name of the cluster member on this host (detected from its address)',
+  '--no-member': 'do not detect a cluster member on this host',
   '--source <source>': {
     help: 'how to detect that a reboot is needed; can be repeated',
     collect: repeated,
   },
   '--serves <url>':
-    'health URL of the service on this host: a --check and a --ready; the drain waits for its requests',
+    "health check URL of this host's service; acts as both --check and --ready, and the drain waits for its requests to finish",
   '--agent-check <address>':
-    'PORT or HOST:PORT at which HAProxy asks whether to send requests (2382, unless there is a --health-port or a --drain)',
+    "PORT or HOST:PORT for HAProxy's agent checks (2382, unless --health-port or --drain is set)",
   '--health-port <port>':
-    'port at which balancers ask by HTTP; answers 200 while the service is healthy and not drained, and 503 otherwise',
+    'port for HTTP health checks from load balancers; returns 200 while the service is healthy and not drained, otherwise 503',
   '--balancer-delay <duration>':
-    'time that those balancers need to act on a changed answer: their interval times their threshold (150s)',
+    'how long those load balancers take to react to a status change: their check interval times their threshold (150s)',
   '--check <check>': {
-    help: 'check that passes while this host serves; can be repeated (its services run again after the reboot)',
+    help: 'health check for this host; can be repeated (by default, its services must be running again after the reboot)',
     collect: repeated,
   },
   '--ready <check>': {
-    help: 'check that must pass before the undrain; can be repeated',
+    help: 'check that must pass before the host is undrained; can be repeated',
     collect: repeated,
   },
   '--install <how>':
-    'install updates inside the slot: apt, which runs unattended-upgrade, or command:LINE',
-  '--trial-boot': 'boot a new kernel once, and return to the old one unless the host is verified',
+    'install updates while holding a slot: apt (runs unattended-upgrade) or command:LINE',
+  '--trial-boot':
+    'boot a new kernel once, and fall back to the old one unless the host passes its checks',
   '--drain <command>': 'command that drains the host before the reboot',
-  '--undrain <command>': 'command that reverses the drain after the reboot',
+  '--undrain <command>': 'command that undrains the host after the reboot',
   '--reboot-command <command>':
-    'command that reboots the host (systemctl reboot, unless an inhibitor lock forbids it)',
+    'command that reboots the host (systemctl reboot, respecting inhibitor locks)',
   '--user-grace <duration>':
-    'time that logged-in users get to leave, without --reboot-command (5m)',
+    'how long logged-in users have to log out; ignored with --reboot-command (5m)',
   '--version-command <command>': 'command that prints the running version (the kernel release)',
   '--target-command <command>':
     'command that prints the version that the host will run after the reboot (the kernel that the boot loader will start)',
   '--last-if <command>':
-    'command that succeeds while the other hosts of the group must reboot first',
-  '--hook-timeout <duration>': { help: 'timeout of each of these commands', default: '10m' },
+    'command that succeeds as long as the other hosts in the group must reboot first',
+  '--hook-timeout <duration>': { help: 'timeout for each of these commands', default: '10m' },
   '--poll <duration>': { help: 'how often to check whether a reboot is needed', default: '1m' },
   '--leave-within <duration>': {
     help: 'maximum time for the host to go down after the reboot command',
@@ -55,23 +59,23 @@ export const agentOptions = {
     default: '10m',
   },
   '--ttl <duration>': {
-    help: 'time without contact after which the host is reported as down',
+    help: 'how long the agent can be out of contact before the host is reported as down',
     default: '60s',
   },
   '--decommission-on-stop':
-    'remove this host from the fleet if its agent is stopped without a slot and is not back within --overdue-after of its group; for machines that are deleted',
+    "remove this host from the fleet if its agent stops without a slot and does not return within the group's --overdue-after; for disposable machines",
   '--no-coordinate': 'do not run the coordinator, which grants slots, on this host',
-  '--no-store-commands': 'refuse checks and conditions of the kind command: from policies',
-  '--dry-run': 'print what the agent would find and do, then exit',
+  '--no-store-commands': 'reject command: checks and conditions that come from policies',
+  '--dry-run': 'print what the agent would detect and do, then exit',
   '--state-dir <directory>': {
-    help: 'directory for the credential of this host',
+    help: "directory for this host's credential",
     default: stateDirDefault,
   },
-  '--root <directory>': 'directory with the files of this host, for containers (/)',
+  '--root <directory>': "root of the host's filesystem, for containers (/)",
   '--boot-id-file <file>':
-    'file with the boot id, for containers and tests (/proc/sys/kernel/random/boot_id)',
+    'file containing the boot ID, for containers and tests (/proc/sys/kernel/random/boot_id)',
   '--hardware-id-file <file>':
-    'file with an id of the hardware, which cloned machines do not share (/sys/class/dmi/id/product_uuid)',
+    'file containing a hardware ID that differs between cloned machines (/sys/class/dmi/id/product_uuid)',
 } as const;
 
 export type AgentOptions = OptionsOf<typeof agentOptions>;

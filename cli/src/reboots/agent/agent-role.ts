@@ -3,14 +3,14 @@ import { printableText, shellWord, verb, withClient } from '../../shell/index.ts
 
 export const agentRole = verb({
   usage: 'agent-role <host>',
-  summary: 'create the role for the agent of one host',
+  summary: "create a role for a single host's agent",
   place: 'extras',
   description:
-    'Creates a role that suffices for the agent of one host, and cannot write the records of ' +
-    'other hosts, or repairs it. Such an agent needs --no-coordinate: "lockstep reboot ' +
-    'serve" grants the slots. For a host that has not registered yet, HOST is the id that ' +
-    '"lockstep reboot agent --dry-run" prints.',
-  options: { '--group <name>': 'group of the host (the one in which it is registered)' },
+    "Creates or repairs a role with just the permissions that one host's agent needs, so it " +
+    "cannot write other hosts' records. Such an agent must use --no-coordinate and relies " +
+    'on "lockstep reboot serve" to grant slots. If the host has not registered yet, HOST is ' +
+    'the ID printed by "lockstep reboot agent --dry-run".',
+  options: { '--group <name>': "the host's group (the one it is registered in)" },
   examples: `
 lockstep reboot groups set web --limit 1
 lockstep reboot agent-role web-1 --group web
@@ -28,7 +28,7 @@ function textLines(made: AgentRole, given: string): string[] {
   // `user add` reads NAME:PASSWORD.
   const user = shellWord(given.replaceAll(':', '-'));
   const lines = [
-    `The role ${printableText(role)} suffices for the agent of this host in the group ${group}:`,
+    `Role ${printableText(role)} has the permissions that this host's agent needs in group ${group}:`,
     ...rights.map(({ permission, key, rangeEnd }) => {
       const keys = rangeEnd === undefined ? key : `${key}...`;
       return `  ${permission.padEnd(5)}  ${printableText(keys)}`;
@@ -36,17 +36,17 @@ function textLines(made: AgentRole, given: string): string[] {
   ];
   if (!isRegistered) {
     lines.push(
-      `No host has registered with the id ${printableText(host)} yet. "lockstep reboot agent --group ${group} --dry-run" prints the id of a host.`,
+      `No host has registered with ID ${printableText(host)} yet. To find a host's ID, run "lockstep reboot agent --group ${group} --dry-run" on it.`,
     );
   }
   if (oldGroup !== undefined) {
     lines.push(
-      `The host is still registered in the group ${oldGroup}. Run this command again when its agent has started with --group ${group}.`,
+      `The host is still registered in group ${oldGroup}. Run this command again after its agent has started with --group ${group}.`,
     );
   }
   return [
     ...lines,
-    'Create a user for the agent, and start it with --no-coordinate:',
+    'Create a user for the agent, then start the agent with --no-coordinate:',
     `  lockstep user add ${user}`,
     `  lockstep user grant-role ${user} ${shellWord(role)}`,
   ];

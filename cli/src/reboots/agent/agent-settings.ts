@@ -42,7 +42,8 @@ export async function agentSettings(options: AgentOptions): Promise<AgentSetting
     '--name': name,
     '--member': member,
   })) {
-    if (text?.trim() === '') throw new UsageError(`${flag} is empty: omit it, or give a value`);
+    if (text?.trim() === '')
+      throw new UsageError(`${flag} is empty; specify a value or omit the option`);
   }
   const host = {
     hookTimeoutMs,
@@ -86,25 +87,28 @@ function checkOwnMachine(options: AgentOptions): void {
   const flag = trialBoot ? '--trial-boot' : install === 'apt' ? '--install apt' : undefined;
   if (flag !== undefined && (root ?? bootIdFile) !== undefined)
     throw new UsageError(
-      `${flag} changes this machine, so it cannot be used with --root or --boot-id-file`,
+      `${flag} modifies this machine, so it cannot be used with --root or --boot-id-file`,
     );
   if (trialBoot && (versionCommand ?? targetCommand) !== undefined)
     throw new UsageError(
-      '--trial-boot tries kernels, so it cannot be used with --version-command or --target-command',
+      '--trial-boot only applies to kernels, so it cannot be used with --version-command or --target-command',
     );
 }
 
 function healthPortOf({ healthPort, balancerDelay, serves }: AgentOptions): LinuxHostOptions {
   if (healthPort === undefined) {
-    if (balancerDelay !== undefined) throw new UsageError('--balancer-delay needs --health-port');
+    if (balancerDelay !== undefined)
+      throw new UsageError('--balancer-delay requires --health-port');
     return {};
   }
-  if (serves === undefined) throw new UsageError('--health-port needs --serves');
+  if (serves === undefined) throw new UsageError('--health-port requires --serves');
   const port = /^\d{1,5}$/.test(healthPort) ? Number(healthPort) : 0;
   if (port === 0 || port >= 2 ** 16)
     throw new UsageError(`--health-port is "${healthPort}"; use a port from 1 to 65535`);
   if (port === orUsageError(() => servedAddress(serves), '--serves').port)
-    throw new UsageError(`--health-port is the port of the service; the agent needs a free port`);
+    throw new UsageError(
+      "--health-port is the same as the service's port; the agent needs a free port",
+    );
   const balancerDelayMs =
     balancerDelay === undefined ? undefined : timeOf(balancerDelay, '--balancer-delay');
   return { healthPort: port, balancerDelayMs };
@@ -112,10 +116,10 @@ function healthPortOf({ healthPort, balancerDelay, serves }: AgentOptions): Linu
 
 function agentCheckOf({ agentCheck, serves }: AgentOptions): LinuxHostOptions['agentCheck'] {
   if (agentCheck === undefined) return undefined;
-  if (serves === undefined) throw new UsageError('--agent-check needs --serves');
+  if (serves === undefined) throw new UsageError('--agent-check requires --serves');
   const [, host, port = '0'] = /^(?:\[?(.+?)\]?:)?(\d{1,5})$/.exec(agentCheck) ?? [];
   if (Number(port) > 0 && Number(port) < 2 ** 16) return { host, port: Number(port) };
-  throw new UsageError(`--agent-check is "${agentCheck}"; use a port, or HOST:PORT`);
+  throw new UsageError(`--agent-check is "${agentCheck}"; use PORT or HOST:PORT`);
 }
 
 const commandFlags = {
@@ -134,7 +138,7 @@ function commandsOf(options: AgentOptions): LinuxHostOptions {
     if (line !== undefined) commands[name] = line;
     if (line?.trim() === '') {
       const shown = flag.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
-      throw new UsageError(`--${shown} is empty: omit it, or give a shell command`);
+      throw new UsageError(`--${shown} is empty; specify a shell command or omit the option`);
     }
   }
   return commands;

@@ -9,7 +9,7 @@ const retryMs = 5_000;
 export function optionWarnings({ drain, undrain }: AgentOptions): string[] {
   if (drain === undefined || undrain !== undefined) return [];
   return [
-    '--drain has no --undrain: unless the reboot itself ends the drain, this host stays out of service, also if the reboot is called off (--undrain true ends this warning)',
+    '--drain is set without --undrain, so this host stays out of service if the reboot is canceled or does not undo the drain (use --undrain true to silence this warning)',
   ];
 }
 
@@ -23,7 +23,7 @@ export async function storeWarnings(
     try {
       if ((await new Auth(client).status({ signal })).enabled) return [];
       return [
-        'the store has no users, so whoever reaches it can run commands on this host, as checks of its group: enable users, or add --no-store-commands',
+        'authentication is disabled, so anyone who can reach the store can run commands on this host through group checks; enable authentication or add --no-store-commands',
       ];
     } catch (error) {
       // A store that refuses the request has users.

@@ -3,28 +3,18 @@ import { agentOptions } from './agent-options.ts';
 
 export const agent = verb({
   usage: 'agent',
-  summary: 'run the agent of this host: request slots, drain, reboot, verify',
+  summary: "run this host's agent: request slots, drain, reboot, verify",
   description:
     'Reboots this host when necessary: requests a slot, drains and reboots the host, and ' +
     'releases the slot when all checks pass. Runs until Ctrl-C; usually started as a service.',
   options: agentOptions,
   help: `
-Sources: debian, suse, needs-restarting, rpm-ostree, file:/PATH, and command:LINE, which exits with
-0 if a reboot is needed and with 1 if not. The default sources depend on the host.
-Checks: see "lockstep reboot groups set". The checks of the group must pass, too. From the drain
-until the undrain or the reboot, checks get LOCKSTEP_DRAINED=1.
-
-Commands run in a shell, with these variables in their environment:
-  LOCKSTEP_HOST, LOCKSTEP_GROUP, LOCKSTEP_GRANT  the host, its group and its slot
-  LOCKSTEP_REASON                                why a reboot is needed
-  LOCKSTEP_PHASE                                 drain, undrain or reboot
-The command of --install gets only LOCKSTEP_PHASE. For "list", it downloads the updates, and prints
-each as NAME=VERSION. For "install", it installs them.
-If the drain command fails, the slot is released. An agent that was killed repeats the command that
-was running, so commands must be idempotent.
-
---dry-run prints the results of sources and checks, the policy of the group, and whether the host
-would get a slot now. It requests no slot, and writes nothing to the store or the state directory.`,
+Sources are debian, suse, needs-restarting, rpm-ostree, file:/PATH and command:LINE, which must exit
+with 0 if a reboot is needed and 1 if not. The default sources depend on the host.
+For check formats, see "lockstep reboot groups set". The group's checks must also pass. From the
+drain until the undrain or reboot, checks run with LOCKSTEP_DRAINED=1.
+--dry-run prints the source and check results, the group's policy, and whether the host would get a
+slot now. It does not request a slot or write to the store or the state directory.`,
   examples: `
 lockstep reboot agent --group web --id w2 --no-member --dry-run
 # only prints a line instead of rebooting; needs no privileges
@@ -37,11 +27,11 @@ lockstep reboot agent --group web --id w2 --state-dir agent --reboot-command 'ec
 
 export const endTrialBoots = verb({
   usage: 'end-trial-boots',
-  summary: 'restore the settings of GRUB that --trial-boot has changed',
+  summary: 'restore the GRUB settings changed by --trial-boot',
   description:
-    'Lets GRUB start the newest kernel again, unless that one has failed its trial or was ' +
-    'stopped. Use it on a host whose agent no longer runs. An agent that starts without ' +
-    '--trial-boot does the same, and so does the removal of the package.',
+    'Makes GRUB boot the newest kernel again, unless that kernel failed its trial boot or ' +
+    'is blocked. Use this on a host that no longer runs an agent. Starting the agent ' +
+    'without --trial-boot or removing the package has the same effect.',
   examples: `
 lockstep reboot end-trial-boots`,
   async run({ io }) {
@@ -52,7 +42,7 @@ lockstep reboot end-trial-boots`,
     const { signal } = new AbortController();
     const system = { root: '/', env: { ...io.env }, signal };
     const wasOn = await switchTrialsOff(system);
-    if (!wasOn) return { json: { wasOn }, text: ['trial boots were not on'] };
+    if (!wasOn) return { json: { wasOn }, text: ['trial boots were not enabled'] };
     const timer = await idleTimerText(system);
     if (timer !== undefined) warn(io, timer);
     return { json: { wasOn }, text: [await trialsEndedText('/')] };

@@ -23,7 +23,7 @@ export async function followMembers(
     await noteMembers(client, following, signal).catch((error: unknown) => {
       // The agent reports a store that does not answer.
       if (signal.aborted || error instanceof LockstepError) return;
-      following.report(`cannot keep the addresses of the members: ${messageOf(error)}`);
+      following.report(`cannot save the member addresses: ${messageOf(error)}`);
     });
     await sleep(lookMs, undefined, { signal }).catch(() => {});
   }
@@ -46,5 +46,5 @@ async function noteMembers(
   const text = `${JSON.stringify({ configured, members } satisfies KnownMembers)}\n`;
   if (text === (await readIfAny(path))) return;
   await replaceFile(path, text, { prepare: async () => {} });
-  report(`keeps the addresses of the members: ${members.join(', ')}`);
+  report(`saved the member addresses: ${members.join(', ')}`);
 }

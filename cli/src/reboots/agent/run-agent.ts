@@ -88,8 +88,10 @@ export async function runAgent(context: Context, options: AgentOptions): Promise
 /** @throws Error with the next step. */
 export async function answerBalancers(host: LinuxHost, signal: AbortSignal): Promise<void> {
   await host.answerBalancers(signal).catch((error: Error) => {
-    const next = 'free that port, or choose another one with --agent-check or --health-port';
-    throw new Error(`cannot answer balancers (${error.message}): ${next}`, { cause: error });
+    const next = 'free up that port, or choose another with --agent-check or --health-port';
+    throw new Error(`cannot listen for load balancer health checks (${error.message}); ${next}`, {
+      cause: error,
+    });
   });
 }
 
@@ -169,7 +171,7 @@ async function run(context: Context, parts: Parts, signal: AbortSignal): Promise
   const { id, group, name } = settings;
   const findMember = memberFinder(context, client, options);
   const agent = new Agent(client, { ...settings, host, credential, findMember, onEvent });
-  onEvent(`runs for ${name} (id ${id}) of the group ${group}, boot ${await host.bootId()}`);
+  onEvent(`started on ${name} (id ${id}) in group ${group}, boot ${await host.bootId()}`);
   const over = new LinkedController(signal);
   const until = over.signal;
   // If the agent or the coordinator fails, stop both, so that the service manager restarts them.
@@ -207,8 +209,7 @@ async function run(context: Context, parts: Parts, signal: AbortSignal): Promise
   if (failure !== undefined) throw failure.reason;
 }
 
-const cannotCoordinate =
-  'this agent cannot grant slots, because its user has too few rights: start it with --no-coordinate, and run "lockstep reboot serve"';
+const cannotCoordinate = `this agent's user does not have permission to grant slots; start the agent with --no-coordinate and run "lockstep reboot serve"`;
 
 function printEvent(context: Context, event: string): void {
   const at = Date.now();

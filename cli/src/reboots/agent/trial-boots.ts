@@ -30,7 +30,7 @@ export async function followTrialOption(
     await writeFile(mark, '');
     const isNew = await switchTrialsOn(system);
     return isNew
-      ? 'trial boots are on: GRUB starts the running kernel until a newer one is verified'
+      ? 'trial boots enabled; GRUB will boot the running kernel until a newer one is verified'
       : undefined;
   }
   const wasOn = await switchTrialsOff(system);

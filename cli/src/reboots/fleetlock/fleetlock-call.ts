@@ -44,7 +44,7 @@ export async function callFleetLock(
         ? { authorization: `Basic ${basic.toString('base64')}` }
         : {};
   const ending = new AbortController();
-  const end = (): void => ending.abort(new Error('no answer within 30 minutes'));
+  const end = (): void => ending.abort(new Error('no response within 30 minutes'));
   const late = setTimeout(end, answerMsMax);
   signal.addEventListener('abort', end);
   try {
@@ -116,13 +116,13 @@ export async function callUntilDone(
     last = await callFleetLock(call, target, over.signal);
     if (last.is === 'yes') return exitCodes.ok;
     if (last.is === 'refused') {
-      warn(io, printableText(`refused: ${last.why}`));
+      warn(io, printableText(`rejected: ${last.why}`));
       return exitCodes.refused;
     }
     if (last.is === 'not now') silentSince = undefined;
     else silentSince ??= performance.now();
     if (silentSince !== undefined && performance.now() - silentSince >= timeoutMs) {
-      warn(io, printableText(`no server answers at ${target.url.host}: ${last.why}`));
+      warn(io, printableText(`no response from ${target.url.host}: ${last.why}`));
       return exitCodes.noAnswer;
     }
     throw new Error(last.why);
@@ -133,8 +133,8 @@ export async function callUntilDone(
   } catch (error) {
     if (!over.signal.aborted) throw error;
     if (stoppedBy !== undefined) return signalCode(stoppedBy);
-    const why = last === undefined || last.is === 'yes' ? 'the server has not answered' : last.why;
-    warn(io, printableText(`no slot was free within ${wait}: ${why}`));
+    const why = last === undefined || last.is === 'yes' ? 'the server did not respond' : last.why;
+    warn(io, printableText(`no slot became available within ${wait}: ${why}`));
     return exitCodes.notFree;
   } finally {
     clearTimeout(timer);

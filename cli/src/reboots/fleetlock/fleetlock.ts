@@ -9,31 +9,32 @@ import {
 import type { FleetLockTarget } from './fleetlock-call.ts';
 
 const holderOptions = {
-  '--url <url>': { help: 'URL of the server, without /v1/...', required: true },
-  '--group <name>': { help: 'group of the slot', required: true },
-  '--id <text>': { help: 'id of the holder, the same for lock and unlock', required: true },
-  '--token-file <file>': 'file with the token of the group',
+  '--url <url>': { help: 'server URL, without /v1/...', required: true },
+  '--group <name>': { help: 'group that the slot belongs to', required: true },
+  '--id <text>': { help: 'holder ID; use the same one for lock and unlock', required: true },
+  '--token-file <file>': "file containing the group's token",
 } as const;
 
 export const fleetlock = group({
   name: 'fleetlock',
-  summary: 'hold a slot during a job',
+  summary: 'hold a slot while a job runs',
   place: 'extras',
-  description: 'Holds a slot of any FleetLock server during a job, as a host does during a reboot.',
+  description:
+    'Holds a slot on any FleetLock server while a job runs, just as a host does during a reboot.',
   verbs: [
     verb({
       usage: 'lock',
-      summary: 'wait for a slot of a group',
+      summary: 'wait for a slot in a group',
       description:
-        'Waits for a slot, and holds it until "fleetlock unlock", even if the job exits before.',
+        'Waits for a slot and holds it until "fleetlock unlock", even if the job exits first.',
       options: {
         ...holderOptions,
         '--wait <duration>': 'maximum time to wait (no limit)',
       },
       help: `
-Exit codes: 0 a slot is held, 1 refused (unknown group or wrong token), 2 no answer for the time of
---timeout, 121 no slot was free within --wait. If a job is killed while it waits, it may still get a
-slot: run "fleetlock unlock" in any case. To trust a private CA, set NODE_EXTRA_CA_CERTS.`,
+Exit codes: 0 slot acquired, 1 rejected (unknown group or invalid token), 2 no response within
+--timeout, 121 no slot available within --wait. A job that is killed while waiting may still get a
+slot, so always run "fleetlock unlock". To trust a private CA, set NODE_EXTRA_CA_CERTS.`,
       examples:
         'lockstep reboot fleetlock lock --url http://127.0.0.1:3333 --group jobs --id job-1 --wait 10m',
       async run(context, { wait, ...holder }) {
@@ -44,8 +45,8 @@ slot: run "fleetlock unlock" in any case. To trust a private CA, set NODE_EXTRA_
     }),
     verb({
       usage: 'unlock',
-      summary: 'release the slot of a group',
-      description: 'Releases the slot. Also succeeds if no slot is held.',
+      summary: 'release a slot in a group',
+      description: 'Releases the slot. Succeeds even if no slot is held.',
       options: holderOptions,
       examples:
         'lockstep reboot fleetlock unlock --url http://127.0.0.1:3333 --group jobs --id job-1',
@@ -64,8 +65,7 @@ async function targetOf(options: OptionsOf<typeof holderOptions>): Promise<Fleet
       `--group is ${JSON.stringify(group)}; it must consist of letters, digits, "." and "-"`,
     );
   }
-  if (id.trim() === '')
-    throw new UsageError('--id is empty; give an id for the holder of the slot');
+  if (id.trim() === '') throw new UsageError('--id is empty; specify an ID for the slot holder');
   return { url: urlOf(options.url), group, id, token: await tokenOf(tokenFile) };
 }
 

@@ -64,18 +64,24 @@ export async function runServer(
         if (renewed !== undefined) server.renewTls(renewed);
       } catch (error) {
         const reason = messageOf(error);
-        warn(io, `the old certificate stays in use, because the new files are invalid: ${reason}`);
+        warn(
+          io,
+          `the new certificate files are invalid, so the old certificate remains in use: ${reason}`,
+        );
       }
     };
     const base = `${tls === undefined ? 'http' : 'https'}://${server.address}`;
-    const role = coordinates ? 'grants slots while it is elected to, and serves' : 'serves';
+    const role = coordinates ? 'grants slots while elected and serves' : 'serves';
     await print(io, `Lockstep ${role} FleetLock at ${base}${basePath ?? ''}\n`);
     systemd.ready();
     const log = followHistory(context, client, stopping.signal);
     const late = setTimeout(() => {
       if (server.contactAgeMs !== undefined || hasTrouble) return;
       const where = context.endpoints.join(', ');
-      warn(io, `no member answers at ${where} yet; FleetLock requests get status 503 until then`);
+      warn(
+        io,
+        `no response from the cluster at ${where} yet; FleetLock requests will get HTTP 503 until it responds`,
+      );
     }, context.timeoutMs);
     try {
       await Promise.race([aborted(stopping.signal), server.failed, log]);

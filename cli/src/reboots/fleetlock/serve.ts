@@ -11,17 +11,17 @@ import {
 const serveOptions = {
   '--listen <host:port>': { help: 'listen address', default: '127.0.0.1:3333' },
   '--hold <duration>': { help: 'maximum time that a request waits for a slot', default: '10s' },
-  '--base-path <path>': 'path prefix of /v1/pre-reboot and /v1/steady-state (/)',
+  '--base-path <path>': 'path prefix for /v1/pre-reboot and /v1/steady-state (/)',
   '--notify <url>': {
-    help: 'webhook to which events are sent, or the absolute path of a file with its URL; can be repeated',
+    help: 'webhook URL for events, or the absolute path of a file containing it; can be repeated',
     collect: repeated,
     default: [],
   },
   '--no-coordinate': 'do not grant slots from this server',
   '--cert-file <file>': 'serve HTTPS with this certificate',
-  '--key-file <file>': 'private key of --cert-file',
-  '--client-ca <file>': 'require client certificates that are signed by this CA',
-  '--client-cert-groups': 'require the group of a request as CN or OU of the client certificate',
+  '--key-file <file>': 'private key for --cert-file',
+  '--client-ca <file>': 'require client certificates signed by this CA',
+  '--client-cert-groups': "require the client certificate's CN or OU to match the requested group",
 };
 
 /** Clients time out if a request takes longer. */
@@ -29,17 +29,17 @@ const holdMsMax = 25 * 60_000;
 
 export const serve = verb({
   usage: 'serve',
-  summary: 'grant slots, and serve FleetLock, metrics and health',
+  summary: 'grant slots and serve FleetLock, metrics and health checks',
   description:
-    'Serves the FleetLock protocol for Fedora CoreOS and other hosts, /metrics and /healthz, ' +
-    'and grants slots while elected as coordinator. Prints events to standard error. Runs ' +
-    'until Ctrl-C.',
+    'Serves /metrics, /healthz and the FleetLock protocol (used by Fedora CoreOS, among ' +
+    'others), and grants slots while it is the elected coordinator. Prints events to ' +
+    'standard error. Runs until Ctrl-C.',
   options: serveOptions,
   help: `
-Several servers can run at the same time: all serve FleetLock, and one of them grants slots. Declare
-groups with "lockstep reboot groups set". A waiting request is answered as soon as a slot is free. A
-client that disconnects keeps its position in the queue, but gets no slot. While the store is
-unreachable, requests get status 503, and no host reboots.`,
+You can run several servers: all of them serve FleetLock, and one grants slots. Declare groups with
+"lockstep reboot groups set". A waiting request is answered as soon as a slot is free. A client that
+disconnects keeps its queue position but is not granted a slot. While the store is unreachable,
+requests get HTTP 503 and no host reboots.`,
   examples: `
 lockstep reboot serve
 # listen on all interfaces, and send events to a webhook
@@ -49,7 +49,7 @@ lockstep reboot serve --listen 0.0.0.0:3333 --notify https://chat.example/hooks/
     const { hold, listen, basePath, coordinate: coordinates } = options;
     const holdMs = durationMs(hold, '--hold');
     if (holdMs < 1_000 || holdMs > holdMsMax) {
-      throw new UsageError(`--hold is "${hold}"; it must be 1s to 25m`);
+      throw new UsageError(`--hold is "${hold}"; it must be between 1s and 25m`);
     }
     const notify = await Promise.all(options.notify.map(webhookIn));
     const { runServer } = await import('./run-server.ts');

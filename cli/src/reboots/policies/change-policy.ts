@@ -52,7 +52,7 @@ export async function changeGroup(
     if (preview !== undefined && preview.raises.length > 0) warnHowToTakeBack(io, policy, name);
     for (const warning of await pageWarnings(change.balancers)) warn(io, warning);
     warnOfRefusedChecks(io, change.checks);
-    warnIfNeverOpen(context, `the group ${name}`, [await operator.fleetPolicy(), policy]);
+    warnIfNeverOpen(context, `group ${name}`, [await operator.fleetPolicy(), policy]);
     return exitCodes.ok;
   });
 }
@@ -60,8 +60,10 @@ export async function changeGroup(
 function warnOfRefusedChecks(io: Context['io'], checks: readonly string[] = []): void {
   const refused = checks.find((check) => /^(command|key):/.test(check));
   if (refused === undefined) return;
-  const why = refused.startsWith('key:') ? 'may not read that key' : 'run no command of a policy';
-  warn(io, `agents that have joined with the join token ${why}, so their hosts will count as down`);
+  const why = refused.startsWith('key:')
+    ? 'cannot read that key'
+    : 'do not run commands from policies';
+  warn(io, `agents set up with the join token ${why}, so their hosts will count as down`);
 }
 
 /** Returns undefined if the user may change policies, but not read the hosts. */
@@ -71,7 +73,10 @@ async function previewed<Policy extends object>(
 ): Promise<PolicyPreview<Policy> | undefined> {
   return preview.catch((error: unknown) => {
     if (!(error instanceof DeniedError)) throw error;
-    warn(io, 'this user may not read the hosts, so the change is not compared with the fleet');
+    warn(
+      io,
+      'this user is not allowed to read the hosts, so the effect of this change cannot be checked',
+    );
     return undefined;
   });
 }
@@ -81,7 +86,7 @@ function previewAnswer<Policy extends object>(
   textOf: (policy: Policy) => string,
   group?: string,
 ): Answer {
-  if (preview === undefined) throw new Error('--dry-run needs the right to read the hosts');
+  if (preview === undefined) throw new Error('--dry-run requires permission to read the hosts');
   const { policy, raises, next } = preview;
   const lines = previewLines(preview, group).map((line) => `${line}\n`);
   return {
@@ -138,7 +143,7 @@ function warnIfNeverOpen(
   if (schedule.neverOpens(Date.now())) {
     warn(
       io,
-      `no host of ${what} will ever reboot: blackouts cover all windows, or the windows are in the past`,
+      `no host in ${what} will ever reboot: all windows are in the past or covered by blackouts`,
     );
   }
 }

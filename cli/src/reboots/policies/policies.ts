@@ -6,33 +6,32 @@ import { fleetAnswer, groupsAnswer } from './policy-answers.ts';
 import { settingOptions } from './setting-options.ts';
 
 const changeOptions = {
-  '--dry-run': 'print which hosts would reboot, and when, and write nothing',
-  '--yes': 'let more hosts go down than before without asking, and at once',
+  '--dry-run': 'print which hosts would reboot and when, without changing anything',
+  '--yes': 'apply a higher limit immediately, without asking for confirmation',
 };
 
 const conditionHelp = `
-A condition must hold before each reboot. Example: alerts:http://prometheus:9090 (no alert fires).
-The coordinator checks it, which is one of the agents, or "reboot serve" if that runs.`;
+Conditions must be met before each reboot, for example alerts:http://prometheus:9090 (no alerts are
+firing). They are evaluated by the coordinator: "reboot serve" if it is running, otherwise an agent.`;
 
 export const groups = group({
   name: 'groups',
   summary: 'declare groups: how many hosts may be down, and when',
   description:
-    'Manages groups of hosts. The policy of a group limits how many hosts may be down, and ' +
-    'when.',
+    "Manages groups of hosts. A group's policy limits how many of its hosts may be down, " +
+    'and when.',
   verbs: [
     verb({
       usage: 'set <name>',
-      summary: 'declare a group, or change its policy',
+      summary: 'declare a group or change its policy',
       description:
-        'Declares a group, or changes the given settings of a group. Other settings are not ' +
-        'changed.',
+        'Declares a group or updates the specified settings. Other settings are left unchanged.',
       options: { ...settingOptions(groupRows), ...changeOptions },
       help: `
 Repeated options replace the current list. Checks are unit:nginx.service, http://..., https://...,
 tcp:127.0.0.1:5432, alerts:http://PROMETHEUS:9090?ignore=REGEX, command:LINE (a shell command) and
-key:KEY (a key in the store). {id} in a check is replaced by the id of the host.
-If --canary names the group itself, its first host tries each update, and the others wait.
+key:KEY (a key in the store). {id} in a check is replaced with the host ID.
+If --canary is the group itself, its first host tests each update while the others wait.
 ${conditionHelp}`,
       examples: `
 lockstep reboot groups set web --limit 2
@@ -48,8 +47,8 @@ lockstep reboot groups set web --limit 50% --dry-run`,
     }),
     verb({
       usage: 'get [name]',
-      summary: 'print the policy of a group, or of all groups',
-      description: 'Prints the policy of a group, or of all groups, with the defaults.',
+      summary: 'print the policy for one group or all groups',
+      description: 'Prints the policy for one group or all groups, including defaults.',
       examples: `
 lockstep reboot groups get
 lockstep reboot groups get web --output json`,
@@ -57,7 +56,7 @@ lockstep reboot groups get web --output json`,
       async run(context, { name }) {
         const onUnreadable = (group: string, why: string): void => {
           const text = printableText(
-            `the group ${group} cannot be read, so all hosts wait: ${why}`,
+            `the policy for group ${group} cannot be read, so no host can reboot: ${why}`,
           );
           if (group === name) throw new Error(text);
           warn(context.io, text);
@@ -68,13 +67,13 @@ lockstep reboot groups get web --output json`,
     }),
     verb({
       usage: 'open <name>',
-      summary: 'let a group reboot outside of its windows once',
+      summary: 'temporarily let a group reboot outside its windows',
       description:
-        'Lets the hosts of a group that need a reboot go outside of the windows and during ' +
-        'blackouts, for some time. Limits, pauses and checks still apply.',
+        "Temporarily lets a group's hosts reboot outside the maintenance windows and during " +
+        'blackouts, if they need to. Limits, pauses and checks still apply.',
       options: {
-        '--for <duration>': { help: 'time after which the windows apply again', default: '1h' },
-        '--reason <text>': 'reason, for the history (required)',
+        '--for <duration>': { help: 'how long before the windows apply again', default: '1h' },
+        '--reason <text>': 'reason to record in the history (required)',
       },
       examples: `
 lockstep reboot groups set web --limit 1 --window 'Sat 02:00-05:00'
@@ -84,35 +83,39 @@ lockstep reboot groups open web --for 4h --reason CVE-2027-1234`,
         await withOperator(context, (operator) => operator.openGroup(name, reason, time));
         return {
           json: { opened: name, ...time },
-          text: `hosts of the group ${name} may reboot outside of the windows for ${length}\n`,
+          text: `hosts in group ${name} may reboot outside the maintenance windows for ${length}\n`,
         };
       },
     }),
     verb({
       usage: 'close <name>',
-      summary: 'end an order of "open" early',
+      summary: 'undo "open" before it expires',
       description:
-        'Ends an order of "open" early: hosts without a slot wait for the windows again.',
+        'Undoes "open" before it expires, so hosts without a slot wait for a maintenance window again.',
       examples: `
 lockstep reboot groups set web --limit 1
 lockstep reboot groups open web --reason CVE-2027-1234
 lockstep reboot groups close web`,
       async run(context, { name }) {
         await withOperator(context, (operator) => operator.closeGroup(name));
-        return { json: { closed: name }, text: `the windows of the group ${name} apply again\n` };
+        return {
+          json: { closed: name },
+          text: `the maintenance windows for group ${name} apply again\n`,
+        };
       },
     }),
     verb({
       usage: 'remove <name>',
-      summary: 'remove a group without hosts',
-      description: 'Removes a group and its policy. Refused while the group has hosts or failures.',
-      options: { '--reason <text>': 'reason, for the history' },
+      summary: 'remove an empty group',
+      description:
+        'Removes a group and its policy. Fails if the group still has hosts or recorded failures.',
+      options: { '--reason <text>': 'reason to record in the history' },
       examples: `
 lockstep reboot groups set old --limit 1
 lockstep reboot groups remove old --reason 'merged into web'`,
       async run(context, { name, reason }) {
         await withOperator(context, (operator) => operator.removeGroup(name, reason));
-        return { json: { removed: name }, text: `the group ${name} is removed\n` };
+        return { json: { removed: name }, text: `removed group ${name}\n` };
       },
     }),
   ],
@@ -120,20 +123,17 @@ lockstep reboot groups remove old --reason 'merged into web'`,
 
 export const fleet = group({
   name: 'fleet',
-  summary: 'set limits and windows for all groups together',
-  description:
-    'Manages the policy for all groups together, which applies in addition to the policy of ' +
-    'each group.',
+  summary: 'set fleet-wide limits and windows',
+  description: "Manages the fleet-wide policy, which applies on top of each group's own policy.",
   verbs: [
     verb({
       usage: 'set',
-      summary: 'change the policy for all groups',
-      description:
-        'Changes the given settings for all groups together. Other settings are not changed.',
+      summary: 'change the fleet-wide policy',
+      description: 'Updates the specified fleet-wide settings. Other settings are left unchanged.',
       options: {
         ...settingOptions(fleetRows),
         '--notify <url>': {
-          help: 'webhook to which the coordinator sends messages; can be repeated',
+          help: 'webhook URL for notifications; can be repeated',
           collect: repeated,
         },
         '--no-notify': 'remove the webhooks',
@@ -150,8 +150,8 @@ lockstep reboot fleet set --blackout '2027-12-20..2028-01-02 00:00-24:00'`,
     }),
     verb({
       usage: 'get',
-      summary: 'print the policy for all groups',
-      description: 'Prints the policy for all groups together, with the defaults.',
+      summary: 'print the fleet-wide policy',
+      description: 'Prints the fleet-wide policy, including defaults.',
       examples: `
 lockstep reboot fleet get
 lockstep reboot fleet get --output table`,

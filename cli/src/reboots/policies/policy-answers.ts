@@ -23,7 +23,7 @@ export function groupsAnswer(
     jsonLines: name === undefined ? [values] : values,
     text: () =>
       shown.length === 0
-        ? 'no group is declared: lockstep reboot groups set web --limit 1\n'
+        ? 'no groups are declared; to declare one, run: lockstep reboot groups set web --limit 1\n'
         : shown.map(([name, policy]) => groupText(name, policy)).join('\n'),
     table: () => ({
       head: ['group', ...groupSettings({ limit: { count: 1 } }).map(([name]) => name)],

@@ -34,7 +34,10 @@ export async function agreed(
   }
   if (preview.raises.some(({ isByMany }) => isByMany) && !exceedsGroup(preview, group)) {
     const time = durationOption(holdBackMs);
-    warn(io, `for the next ${time}, only one host more than before goes down; with --yes, all`);
+    warn(
+      io,
+      `for the next ${time}, only one extra host will go down; use --yes to apply the full limit now`,
+    );
   }
   return { holdBackMs };
 }
@@ -58,7 +61,7 @@ export function warnIfUnconfirmed(
   const advice = `lockstep reboot groups set ${printableText(group)} --yes`;
   warn(
     io,
-    `the limit counts as 1 until the group has more than ${count} hosts; to confirm it: ${advice}`,
+    `the limit is treated as 1 until the group has more than ${count} hosts; to confirm it, run: ${advice}`,
   );
 }
 
@@ -79,7 +82,7 @@ export function warnHowToTakeBack(io: Io, policy: FleetPolicy, group?: string): 
     options.push(`--write-off ${past.writeOff ?? 0}`);
   }
   const subject = group === undefined ? 'fleet set' : `groups set ${printableText(group)}`;
-  warn(io, `to take it back: lockstep reboot ${subject} ${options.join(' ')}`);
+  warn(io, `to undo this, run: lockstep reboot ${subject} ${options.join(' ')}`);
 }
 
 function isSame(one: Limit | undefined, other: Limit | undefined): boolean {
@@ -96,7 +99,7 @@ function effectLines(
 ): string[] {
   const lines = raises.map(
     ({ what, hosts, before, after }) =>
-      `${after} of ${hosts} hosts of ${what} may be down at once, before: ${before}`,
+      `${after} of ${hosts} hosts in ${what} may be down at the same time (previously ${before})`,
   );
   // rack-2 is no slip for rack-1.
   const letters = (name: string): string => name.replace(/\d+/g, '');
@@ -120,12 +123,13 @@ export function previewLines(preview: PolicyPreview<object>, group?: string): st
     if (next.includes(host.id)) {
       const policy = status.groups.find(({ name }) => name === host.group)?.policy;
       const conditions = [...(status.policy.conditions ?? []), ...(policy?.conditions ?? [])];
-      const proviso = conditions.length > 0 ? ', if the conditions hold; they were not run' : '';
-      return `${hostName(host)} would reboot at once${proviso}`;
+      const proviso =
+        conditions.length > 0 ? ' if the conditions are met (they were not checked)' : '';
+      return `${hostName(host)} would reboot immediately${proviso}`;
     }
     const why = (host.whyNot ?? []).map((one) => reasonText(one, status.at));
     return `${hostName(host)} would wait: ${why.join('; ')}`;
   });
-  if (waiting.length === 0) lines.push('no host waits for a reboot');
+  if (waiting.length === 0) lines.push('no hosts are waiting to reboot');
   return [...effectLines(preview, group), ...lines.map(printableText), 'nothing was written'];
 }

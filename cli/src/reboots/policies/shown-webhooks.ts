@@ -6,7 +6,7 @@ export async function shownWebhooks(operator: Operator): Promise<Webhooks> {
   try {
     return { urls: await operator.webhooks() };
   } catch (error) {
-    if (error instanceof DeniedError) return { urls: [], fault: 'this user may not read it' };
+    if (error instanceof DeniedError) return { urls: [], fault: 'not visible to this user' };
     if (error instanceof InvalidError) return { urls: [], fault: error.message };
     throw error;
   }

@@ -39,7 +39,9 @@ export async function planAgentFiles(
   const earlier = was.LOCKSTEP_REBOOT_OPTIONS;
   const words = given.length === 0 && earlier !== undefined ? splitWords(earlier) : given;
   if (words.some((word) => /\p{C}/u.test(word)))
-    throw new UsageError('an option has a line break or a control character; use a script');
+    throw new UsageError(
+      'an option contains a line break or control character; use a script instead',
+    );
   const hasGroup = words.some((word) => /^--group(=|$)/.test(word));
   const all = [
     ...(hasGroup ? [] : ['--group', token.group]),
@@ -77,14 +79,14 @@ async function earlierVariables(paths: Paths, token: Token): Promise<Record<stri
   if (activeLines(text).length === 0) return {};
   if (!isMarked(text)) {
     throw new Error(
-      `${paths.agent} has settings that join has not written, so nothing was changed; to replace them, move that file away`,
+      `${paths.agent} contains settings that were not written by join, so nothing was changed; to replace them, move that file aside`,
     );
   }
   const variables = variablesIn(text);
   const endpoints = variables.LOCKSTEP_ENDPOINTS?.split(',') ?? [];
   if (isSameStore({ endpoints, ca: await readIfAny(paths.agentCa) }, token)) return variables;
   throw new Error(
-    `this host has joined another fleet, at ${endpoints}; stop its agent, decommission it there, and delete ${paths.agent}`,
+    `this host already belongs to another fleet at ${endpoints}; stop its agent, decommission it from that fleet, and delete ${paths.agent}`,
   );
 }
 
@@ -100,10 +102,13 @@ function optionsIn(words: readonly string[], { agentState }: Paths): AgentOption
     if (!(error instanceof CommanderError)) throw error;
     // The words may be the rest of a token that a line break has cut.
     const isExcess = error.code === 'commander.excessArguments';
-    const why = isExcess ? 'a word is no option' : error.message.replace(/^error: /, '');
-    throw new UsageError(`in the options of the agent: ${why}`);
+    const why = isExcess ? 'unexpected argument' : error.message.replace(/^error: /, '');
+    throw new UsageError(`invalid agent options: ${why}`);
   }
   const options = command.opts<AgentOptions>();
-  if (options.dryRun) throw new UsageError('a service with --dry-run would never reboot its host');
+  if (options.dryRun)
+    throw new UsageError(
+      '--dry-run is not allowed here because the service would never reboot its host',
+    );
   return options;
 }

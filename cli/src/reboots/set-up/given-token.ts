@@ -9,7 +9,9 @@ export async function givenToken(io: Io, operand: string): Promise<Token> {
   const token = decodeToken(text) ?? decodeToken(/lockstep-join-\S+/.exec(text)?.[0] ?? '');
   if (token !== undefined) return token;
   const fault = text.includes(tokenPrefix)
-    ? 'the token is cut or damaged'
-    : `this is neither a token, which begins with ${tokenPrefix}, nor a file with one`;
-  throw new UsageError(`${fault}; repeat "lockstep reboot init" on its host to print the token`);
+    ? 'the token is truncated or corrupt'
+    : `expected a join token (starting with ${tokenPrefix}) or a file containing one`;
+  throw new UsageError(
+    `${fault}; to print the token, rerun "lockstep reboot init" on the host where it first ran`,
+  );
 }

@@ -65,7 +65,7 @@ interface Found {
 }
 
 const userName = 'reboot-agents';
-const lostText = 'the store has lost its policies, pauses and stops';
+const lostText = 'the store has lost its policies, pauses and blocked versions';
 const newStore: Found = {
   hasUsers: true,
   hasAgentsUser: false,
@@ -132,7 +132,7 @@ async function planOf(context: Context, options: InitOptions, machine: Machine):
     context.endpointsFrom !== undefined && !(await isOwnMember(machine.paths, context.endpoints));
   if (hasStore && address !== undefined)
     throw new UsageError(
-      `--address is for a new member, but ${context.endpointsFrom} names a store`,
+      `--address only applies to a new member, but ${context.endpointsFrom} points to an existing store`,
     );
   if (dryRun !== true) requireRoot(machine);
   if (!hasStore && dryRun !== true) await requireUnit(machine, memberUnit);
@@ -142,14 +142,14 @@ async function planOf(context: Context, options: InitOptions, machine: Machine):
     : await planMember(
         machine,
         address,
-        'to add a fleet to a store that exists, give its --endpoints',
+        'to add a fleet to an existing store, specify its --endpoints',
       );
   // A new member has a new CA, so an earlier token is of no use.
   const text = member?.files.length ? undefined : await readIfAny(paths.token);
   const earlier = decodeToken(text ?? '');
   if (earlier !== undefined && !isSameStore(earlier, member?.access ?? storeOf(context))) {
     throw new Error(
-      `${paths.token} is the token of another store, at ${earlier.endpoints}: move that file away first`,
+      `${paths.token} contains the token for another store at ${earlier.endpoints}; move that file aside first`,
     );
   }
   await refuseOtherFleet(paths, member?.access ?? storeOf(context));
@@ -179,7 +179,7 @@ async function refuseOtherFleet(paths: Paths, store: Access): Promise<void> {
   const ca = caFile === undefined ? undefined : await readIfAny(caFile);
   if (isSameStore({ endpoints: endpoints.split(','), ca }, store)) return;
   throw new Error(
-    `this host belongs to the fleet at ${endpoints}, so nothing was changed. To print its token, repeat init on the host where it first ran. To leave that fleet, stop the agent, decommission this host, and delete ${paths.agent}`,
+    `this host belongs to the fleet at ${endpoints}, so nothing was changed. To print that fleet's token, rerun init on the host where it first ran. To leave the fleet, stop the agent, decommission this host, and delete ${paths.agent}`,
   );
 }
 
@@ -198,7 +198,7 @@ async function inspect(client: Client, { earlier, options, group, machine }: Pla
   const users = isEnabled === false && earlier?.login === undefined ? [] : await auth.users();
   if (users.includes(userName) && earlier?.login === undefined && options.newToken !== true) {
     throw new Error(
-      `the store has the user ${userName} from an init on another host, or with a token that was deleted: put that token into ${machine.paths.token}, or replace it with --new-token`,
+      `user ${userName} already exists, either because init ran on another host or because the token was deleted; copy that token to ${machine.paths.token}, or replace it with --new-token`,
     );
   }
   const onUnreadable = (name: string, why: string): void => {
@@ -237,20 +237,20 @@ async function checkWebhook(plan: Plan, found: Found): Promise<void> {
   const isNewFleet = past === undefined || hasLostFleet(plan, found);
   if (options.notify === undefined && found.webhooks.length === 0 && isNewFleet) {
     throw new UsageError(
-      'missing --notify URL: without a webhook, nobody hears of a rollout that stops; to accept that, give --no-notify',
+      'missing --notify URL: without a webhook, nobody is alerted when a rollout halts; to continue without one, use --no-notify',
     );
   }
   const url = newWebhook(plan, found);
   if (url === undefined) return;
   if (found.webhooks.length > (earlier === undefined ? 0 : 1)) {
     throw new Error(
-      'the fleet has other webhooks: omit --notify, or change them with "lockstep reboot fleet set"',
+      'the fleet already has other webhooks; omit --notify, or change them with "lockstep reboot fleet set"',
     );
   }
   const fault = options.dryRun === true ? undefined : await sendTrialMessage(url);
   if (fault === undefined) return;
   throw new Error(
-    `the webhook at ${new URL(url).origin} has not accepted a message (${fault}): correct --notify, or give --no-notify`,
+    `the webhook at ${new URL(url).origin} did not accept a test message (${fault}); fix the --notify URL, or use --no-notify`,
   );
 }
 
@@ -302,8 +302,8 @@ function fleetLines(plan: Plan, found: Found): string[] {
       ? []
       : [`member   ${member.access.endpoints[0]}, with TLS and users, as ${memberUnit}`]),
     found.groups.includes(group)
-      ? `group    ${group}, which keeps its policy`
-      : `group    ${group}: one host at a time; the first host tries each update for an hour`,
+      ? `group    ${group}, existing policy unchanged`
+      : `group    ${group}: one host at a time; the first host tests each update for an hour`,
     ...pagesOf(plan, found).map((page) => `balancer ${new URL(page).origin}`),
     `webhook  ${origins.join(', ') || 'none'}`,
     ...(found.hasUsers ? [`user     ${userName}, for the agents`] : []),
@@ -338,33 +338,33 @@ function answerOf(plan: Plan, found: Found, { token, text, written, ofPages }: O
       ...fleetLines(plan, found),
       ...listed('wrote:', written),
       '',
-      'Run this as root on each host, with the health URL of its service. The token is a secret.',
+      "Run this as root on each host, using its service's health check URL. Keep the token secret.",
       `  echo ${text} | lockstep reboot join - --serves http://127.0.0.1:8080/health`,
       '',
-      'HAProxy needs these lines. For any other balancer, give join a --health-port instead.',
+      'Add these lines to HAProxy. For any other load balancer, pass --health-port to join instead.',
       ...haproxyLines(agentCheckPort, pages),
       ...(pages.length === 0
         ? [
-            `Then name that page: lockstep reboot groups set ${group} --balancer http://HAPROXY:8404/`,
+            `Then register the stats page: lockstep reboot groups set ${group} --balancer http://HAPROXY:8404/`,
           ]
         : []),
       '',
-      'Finally check that no host is down: lockstep reboot status',
+      'Finally, check that no host is down: lockstep reboot status',
     ],
     warnings: [
       ...ofPages,
       ...(hasLostFleet(plan, found)
         ? [
-            `the fleet is paused, because ${lostText}: set them anew, then run "lockstep reboot resume --all"`,
+            `the fleet is paused because ${lostText}; set them again, then run "lockstep reboot resume --all"`,
           ]
         : []),
       ...(isReplaced
-        ? ['the earlier token has ended: no host reboots until it has joined again']
+        ? ['the previous token is no longer valid; each host must rejoin before it can reboot']
         : []),
-      ...(isLocal ? [`other hosts cannot reach ${endpoints}, which the token names`] : []),
+      ...(isLocal ? [`the token points to ${endpoints}, which other hosts cannot reach`] : []),
       ...(login === undefined
         ? [
-            'the store has no users, so whoever reaches it can reboot all hosts; after "lockstep auth enable", repeat init and join',
+            'authentication is disabled, so anyone who can reach the store can reboot all hosts; run "lockstep auth enable", then rerun init and join',
           ]
         : []),
     ],

@@ -130,7 +130,7 @@ async function checkService(
   const { host, port } = servedAddress(serves);
   if (!(await isLocalAddress(`${host}:${port}`))) {
     throw new Error(
-      `--serves names ${host}, which is not this host: give the URL of the service here, not that of the balancer`,
+      `--serves points to ${host}, which is not this host; use the local service's URL, not the load balancer's`,
     );
   }
   const check = parseCheck(serves);
@@ -140,7 +140,7 @@ async function checkService(
     if (result.isGreen) break;
     if (Date.now() >= end)
       throw new Error(
-        `${result.why}\n  start the service, or correct --serves; nothing was changed`,
+        `${result.why}\n  start the service or fix the --serves URL; nothing was changed`,
       );
   }
   if (!triesPort) return;
@@ -158,9 +158,11 @@ function systemOf({ io }: Context): Parameters<typeof whyNoTrials>[0] {
 async function checkPrograms({ host }: AgentSettings, context: Context): Promise<void> {
   const why = host.trialBoot ? await whyNoTrials(systemOf(context)) : undefined;
   if (why !== undefined)
-    throw new Error(`--trial-boot is not possible on this host, because ${why}`);
+    throw new Error(`--trial-boot is not supported on this host because ${why}`);
   if (host.install === 'apt' && !existsSync('/usr/bin/unattended-upgrade'))
-    throw new Error('--install apt needs a program: apt install unattended-upgrades');
+    throw new Error(
+      '--install apt requires unattended-upgrades; install it with: apt install unattended-upgrades',
+    );
 }
 
 /** @throws Error with the next step if the token does not work. */
@@ -172,12 +174,12 @@ async function policyOf({ operator, settings }: Joining, token: Token): Promise<
     if (!(error instanceof LockstepError)) throw error;
     if (error.code === 'auth_failed') {
       throw new Error(
-        'the store refuses this token, which may have been replaced; repeat "lockstep reboot init" on its host to print the present one',
+        'the store rejected this token, which may have been replaced; to print the current one, rerun "lockstep reboot init" on the host where it first ran',
       );
     }
     if (!isSilence(error)) throw error;
     throw new Error(
-      `cannot reach the store at ${token.endpoints}: check that it runs, and that firewalls let this host reach that port\n  ${error.message}`,
+      `cannot reach the store at ${token.endpoints}; check that it is running and that no firewall blocks that port\n  ${error.message}`,
     );
   });
   const policy = groups.get(settings.group);
@@ -193,9 +195,11 @@ async function checkIdentity(joining: Joining, stateDirectory: string): Promise<
   if (known.credential === undefined || known.credential === credential) return true;
   const { id, name = id } = known;
   throw new Error(
-    printableText(`the fleet has another machine with the id of this host: ${name}`) +
-      '\n  if this host is a copy of it, run: rm /etc/machine-id /var/lib/dbus/machine-id; systemd-machine-id-setup' +
-      `\n  if this host replaces it, run on the host of init: lockstep reboot decommission ${printableText(id)}`,
+    printableText(`another machine in the fleet has the same ID as this host: ${name}`) +
+      '\n  if this host is a clone of it, run: rm /etc/machine-id ' +
+      '/var/lib/dbus/machine-id; systemd-machine-id-setup\n  if this ' +
+      'host replaces it, run this on the host where init ran: lockstep ' +
+      `reboot decommission ${printableText(id)}`,
   );
 }
 
@@ -211,12 +215,12 @@ async function leaseOf({ client, settings }: Joining): Promise<string | undefine
 /** A host without an agent would count as down. */
 async function leave(joining: Joining): Promise<void> {
   if ((await statusOf(joining)) === undefined) return;
-  await joining.operator.decommission(joining.settings.id, 'its join has failed');
+  await joining.operator.decommission(joining.settings.id, 'it failed to join');
 }
 
 async function restart(machine: Machine): Promise<void> {
   await machine.run('systemctl', 'restart', agentUnit).catch(async () => {
-    throw new Error(`the agent does not start${await logOf(machine, agentUnit)}`);
+    throw new Error(`the agent failed to start${await logOf(machine, agentUnit)}`);
   });
 }
 
@@ -249,7 +253,7 @@ async function untilUp(
       if (!isAnnounced && context.output === 'simple')
         warn(
           context.io,
-          `the agent runs; waiting until its checks have passed for ${soakMs / 1_000} s`,
+          `the agent is running; waiting for its checks to pass for ${soakMs / 1_000} s`,
         );
       isAnnounced = true;
     }
@@ -279,14 +283,14 @@ async function answerOf(
     : `is not up yet (${host.grant ? `it is ${host.state}` : downText(host, Date.now())})`;
   const lines = [
     ...written.map((path) => `wrote ${path}`),
-    `${name} ${state} in the group ${group}${isChanged ? '' : '; nothing was changed'}`,
-    ...(host.state === 'waiting' ? ['It has an update, and waits for its turn.'] : []),
+    `${name} ${state} in group ${group}${isChanged ? '' : '; nothing was changed'}`,
+    ...(host.state === 'waiting' ? ['It has a pending update and is waiting for a slot.'] : []),
     ...missingLines(host, settings, policy),
   ];
   const warnings = [
-    ...(replaced === undefined ? [] : [`the earlier options of the agent were: ${replaced}`]),
+    ...(replaced === undefined ? [] : [`the previous agent options were: ${replaced}`]),
     ...((serves ?? drainCommand) === undefined
-      ? ['without --serves, nothing drains this host before it reboots']
+      ? ['without --serves, this host will not be drained before it reboots']
       : []),
     ...optionWarnings(options),
     ...(await new LinuxHost({ ...settings.host, stateDirectory: options.stateDir }).rivals()),
@@ -305,9 +309,9 @@ function missingLines(
   { balancers }: GroupPolicy,
 ): string[] {
   if (unknownNeed?.cause !== 'no-balancer') return [];
-  const reason = unknownNeed.why === unfit ? [] : [`It does not reboot yet: ${unknownNeed.why}`];
+  const reason = unknownNeed.why === unfit ? [] : [`It cannot reboot yet: ${unknownNeed.why}`];
   const { port } = agentCheckOf(host) ?? {};
   if (port === undefined) return reason;
-  const title = `HAProxy must reach port ${port} of this host, and needs these lines:`;
+  const title = `HAProxy must be able to reach port ${port} on this host, and needs these lines:`;
   return [...reason, title, ...haproxyLines(port, balancers)];
 }

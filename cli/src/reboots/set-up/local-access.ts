@@ -30,7 +30,7 @@ export function localAccess(paths: Paths = pathsBelow('/')): LocalAccess | undef
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'EACCES' && existsSync(sign))
         throw new UsageError(
-          `only root can read the login in ${path}: use sudo, or give --endpoints`,
+          `only root can read the credentials in ${path}; use sudo or specify --endpoints`,
         );
     }
   }

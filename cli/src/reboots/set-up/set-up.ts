@@ -4,23 +4,24 @@ import { agentOptions } from '../agent/agent-options.ts';
 export const setUpVerbs = [
   verb({
     usage: 'init',
-    summary: 'set up a fleet, and print the command that adds a host',
+    summary: 'set up a fleet and print the command for adding hosts',
     place: 'first',
     description:
-      'Runs a member of the store on this host, with TLS and users. Declares a group whose hosts ' +
-      'reboot one at a time, and whose first host tries each update for an hour. With --endpoints, ' +
-      'adds only the fleet to that store or gateway. Can be repeated, and needs root.',
+      'Starts a cluster member on this host with TLS and authentication enabled, and declares ' +
+      'a group whose hosts reboot one at a time, with the first host testing each update for ' +
+      'an hour. With --endpoints, only adds the fleet to that store or gateway. Requires ' +
+      'root, and is safe to rerun.',
     options: {
-      '--notify <url>': 'webhook for messages about reboots; it gets a first message at once',
-      '--no-notify': 'set no webhook',
+      '--notify <url>': 'webhook URL for reboot notifications; a test message is sent immediately',
+      '--no-notify': 'do not set up a webhook',
       '--balancer <url>': {
-        help: "URL of HAProxy's statistics page, at which the agents read whether their hosts serve; can be repeated",
+        help: "URL of HAProxy's stats page, where agents check whether their hosts are in rotation; can be repeated",
         collect: repeated,
       },
-      '--group <name>': 'group of the hosts (web)',
+      '--group <name>': 'group for the hosts (web)',
       '--address <address>':
-        'HOST or HOST:PORT at which other hosts reach the new member (the address of the default route)',
-      '--new-token': 'replace the token; all hosts must then join again',
+        "HOST or HOST:PORT that other hosts use to reach the new member (the default route's address)",
+      '--new-token': 'replace the join token; all hosts must then rejoin',
       '--dry-run': 'print what would be done',
     },
     examples: `
@@ -35,22 +36,23 @@ lockstep reboot init --notify https://chat.example/hooks/reboots --dry-run`,
   }),
   verb({
     usage: 'join <token> [options...]',
-    shownUsage: '<token> [options] [-- OPTIONS OF THE AGENT]',
+    shownUsage: '<token> [options] [-- AGENT OPTIONS]',
     summary: 'add this host to the fleet',
     place: 'first',
     description:
       "Writes the agent's settings, enables its service, and waits until the host is up. If " +
-      'the host does not come up, restores the earlier settings. Can be repeated, and needs root. ' +
-      'Without any options, a host that has joined before keeps its options.',
+      'the host does not come up, the previous settings are restored. Requires root, and is ' +
+      'safe to rerun. If you specify no options, a host that has already joined keeps its ' +
+      'existing ones.',
     operands: {
       token: {
-        help: 'what "lockstep reboot init" has printed, a file with it, or - for standard input',
+        help: 'the token printed by "lockstep reboot init", a file containing it, or - for standard input',
       },
-      options: { help: 'further options of the agent, after --' },
+      options: { help: 'additional agent options, after --' },
     },
     options: {
       '--serves <url>':
-        'health URL of the service on this host; the agent checks it, and drains it through its balancer',
+        "health check URL of this host's service, which the agent monitors and drains through its load balancer",
       '--health-port <port>': agentOptions['--health-port <port>'],
       '--balancer-delay <duration>': agentOptions['--balancer-delay <duration>'],
       '--install <how>': agentOptions['--install <how>'],

@@ -175,7 +175,7 @@ function withLabels(status: FleetStatus, labels: Labels): FleetStatus {
 
 function hostIn(status: FleetStatus, id: string): HostStatus {
   const found = status.hosts.find((one) => one.id === id);
-  if (found === undefined) throw new Error(`the host ${id} no longer exists`);
+  if (found === undefined) throw new Error(`host ${id} no longer exists`);
   return found;
 }
 

@@ -52,5 +52,5 @@ test('a host that failed, or that waits with a red check, has the reason in its 
     [keys.host('b')]: { ...host, id: 'b', state: 'waiting', request, unfit: 'nginx is down' },
   });
   assert.ok(lines.includes('  failed  a  v1  it runs v1 instead of v2'), lines.join('\n'));
-  assert.ok(lines.some((line) => / b .*: +a check is red: nginx is down;/.test(line)));
+  assert.ok(lines.some((line) => / b .*: +a check is failing: nginx is down;/.test(line)));
 });

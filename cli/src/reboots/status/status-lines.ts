@@ -49,8 +49,8 @@ export function statusLines(status: FleetStatus, view: StatusView): string[] {
 
 /** The problems that the first line counts. */
 const countedProblems: readonly (readonly [HostProblem['kind'], words: string])[] = [
-  ['cannot-tell', 'cannot tell'],
-  ['no-balancer', 'without a balancer'],
+  ['cannot-tell', 'with unknown patch status'],
+  ['no-balancer', 'without a load balancer'],
   ['outdated', 'not patched'],
   ['no-checks', 'with no checks'],
 ];
@@ -74,19 +74,19 @@ function fleetLines(status: FleetStatus, { colours }: StatusView): string[] {
   const parts = [
     counted(hosts.length, 'host'),
     counted(groups.length, 'group'),
-    `${holding} hold${holding === 1 ? 's' : ''} a slot`,
-    `${waiting} wait${waiting === 1 ? 's' : ''}`,
+    `${holding} holding a slot`,
+    `${waiting} waiting`,
     ...(down === 0 ? [] : [colours.red(`${down} down`)]),
     ...countedProblems.flatMap(([kind, words]) => {
       const count = hostsWith(kind);
       return count === 0 ? [] : [colours.yellow(`${count} ${words}`)];
     }),
     ...(policy.limit === undefined ? [] : [`limit ${showLimit(policy.limit)}`]),
-    ...(policy.zoneLimit === undefined ? [] : [`${showLimit(policy.zoneLimit)} a zone`]),
+    ...(policy.zoneLimit === undefined ? [] : [`${showLimit(policy.zoneLimit)} per zone`]),
   ];
   const lines = [`${colours.bold('the fleet')}: ${parts.join(', ')}`];
   if (groups.length === 0) {
-    lines.push('  no group is declared; to set up a fleet: lockstep reboot init');
+    lines.push('  no groups are declared; to set up a fleet, run: lockstep reboot init');
   }
   const undelivered = problems.filter(({ kind }) => kind === 'undelivered').map(problemText);
   const notes = [...undelivered, ...versionBlocks.map(({ message }) => message), ...warnings];
@@ -108,12 +108,14 @@ function groupLines(
   const holders = hosts.filter(({ grant }) => grant !== undefined);
   const notUp = group.taken > group.slots ? group.taken - holders.length : 0;
   const parts = [
-    `${group.taken} of ${group.slots} slots taken${notUp > 0 ? ` (${notUp} by hosts that are not up)` : ''}`,
+    `${group.taken} of ${group.slots} slots in use${notUp > 0 ? ` (${notUp} by hosts that are not up)` : ''}`,
     counted(group.hosts, 'host'),
     // The line of the closed window follows.
     group.opening?.isOpen === false ? 'closed' : openingText(group, at),
-    ...(group.isBreakerOpen ? [colours.red('stopped')] : []),
-    ...(firstOf(group.problems, 'stands-still')?.needsPerson ? [colours.red('needs you')] : []),
+    ...(group.isBreakerOpen ? [colours.red('halted')] : []),
+    ...(firstOf(group.problems, 'stands-still')?.needsPerson
+      ? [colours.red('needs attention')]
+      : []),
     ...(group.paused === undefined ? [] : [colours.yellow('paused')]),
   ];
   const lines = [`${colours.bold(printableText(group.name))}: ${parts.join(', ')}`];
@@ -140,12 +142,12 @@ function groupLines(
         if ((host.whyNot ?? []).length > own.length) reasons.push('see above');
         const place = host.position === undefined ? '-' : `${host.position}.`;
         const since = roundedDuration(at - host.since);
-        return [place, hostName(host), `waits for ${since}:`, reasons.join('; ')];
+        return [place, hostName(host), `waiting for ${since}:`, reasons.join('; ')];
       }),
     ),
   );
   if (waiting.length > shown.length) {
-    lines.push(`  and ${waiting.length - shown.length} more wait: ${more(group)}`);
+    lines.push(`  and ${waiting.length - shown.length} more waiting: ${more(group)}`);
   }
   // Holders and waiting hosts may be down, too.
   const isShownAbove = ({ grant, state }: HostStatus) => grant !== undefined || state === 'waiting';
@@ -161,7 +163,7 @@ function groupLines(
     ),
   );
   if (down.length > shownDown.length) {
-    lines.push(`  and ${down.length - shownDown.length} more are down: ${more(group)}`);
+    lines.push(`  and ${down.length - shownDown.length} more down: ${more(group)}`);
   }
   lines.push(...refusedLines(status, group, hosts, view));
   return [
@@ -188,7 +190,7 @@ function refusedLines(
   const rest = refused.length - shownMax;
   return [
     ...aligned(rows, colours.yellow),
-    ...(rest > 0 ? [`  and agents of ${rest} more hosts are refused: ${more(group)}`] : []),
+    ...(rest > 0 ? [`  and ${rest} more with rejected agents: ${more(group)}`] : []),
   ];
 }
 
@@ -215,7 +217,7 @@ function idleLines(
     return [host.state, hostName(host), versionText(host), notes.join('; ')];
   });
   const rest = hosts.length - shown.length;
-  const what = held.length > shown.length ? 'have not asked for a reboot' : 'need no reboot';
+  const what = held.length > shown.length ? 'with no reboot request' : 'with no reboot needed';
   return [
     ...aligned(rows),
     ...(rest === 0 ? [] : [`  ${rest} ${held.length === 0 ? '' : 'more '}${what}: ${more(group)}`]),

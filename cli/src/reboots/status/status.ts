@@ -4,19 +4,19 @@ import { once } from '../option-values.ts';
 export const statusVerbs = [
   verb({
     usage: 'status [host]',
-    summary: 'print the hosts of each group, and what blocks them',
+    summary: "print each group's hosts and what is blocking them",
     place: 'first',
     description:
-      'Prints the slots and the windows of each group, what blocks the group, and its hosts: ' +
-      'those that hold a slot, wait, are down, or need no reboot. Names the command that helps ' +
-      'a group or host that waits. With HOST, prints why this host does not reboot.',
+      "Prints each group's slots, windows and blockers, and which of its hosts hold a slot, " +
+      'are waiting, are down or need no reboot. Suggests a command when a group or host is ' +
+      'stuck. With HOST, explains why that host is not rebooting.',
     options: {
       '--group <name>': 'print only this group, with all its hosts',
       '--label <label>': {
         help: 'print only hosts with this label; can be repeated',
         collect: repeated,
       },
-      '--watch': 'redraw the terminal on changes, or print each change, until Ctrl-C',
+      '--watch': 'keep the display updated, or print each change, until Ctrl-C',
     },
     examples: `
 lockstep reboot status
@@ -41,15 +41,16 @@ lockstep reboot status --watch`,
   }),
   verb({
     usage: 'patched',
-    summary: 'tell whether any host still needs a reboot',
+    summary: 'check whether any host still needs a reboot',
     description:
-      'Prints the hosts that wait for a reboot and since when, the hosts that cannot tell ' +
-      'whether they need one, and the groups that need you. Exits with 0 if there are none, ' +
-      'and otherwise with 5. Each agent asks its sources once in --poll, so after an update, ' +
-      'wait that long first. It sees updates that are not installed yet only if the agent has ' +
-      '--install, and services that run replaced libraries only if the host has needrestart.',
+      'Prints the hosts that are waiting to reboot and for how long, the hosts that cannot ' +
+      'tell whether they need to, and the groups that need attention. Exits with 0 if there ' +
+      'are none, and 5 otherwise. Agents check their sources once per --poll interval, so ' +
+      'wait that long after an update. Updates that are not installed yet are only detected ' +
+      'if the agent uses --install, and services using outdated libraries only if the host ' +
+      'has needrestart.',
     options: {
-      '--group <name>': { help: 'look only at this group, and print all its hosts', collect: once },
+      '--group <name>': { help: 'check only this group, and print all its hosts', collect: once },
     },
     examples: "lockstep reboot patched || echo 'not yet'",
     async run(context, { group }) {
