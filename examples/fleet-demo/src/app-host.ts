@@ -55,7 +55,7 @@ export class AppHost implements Host {
     // The second look comes after the proxy has read the answer.
     for (let idleLooks = 0; idleLooks < 2; await sleep(healthEveryMs / 2)) {
       if (signal.aborted || performance.now() > end)
-        return { isDone: false, why: 'the proxy still sends requests' };
+        return { isDone: false, why: 'the proxy is still sending requests' };
       idleLooks = agentCheck.informed.length > 0 && app.isIdle ? idleLooks + 1 : 0;
     }
     app.served = 0;
@@ -72,12 +72,12 @@ export class AppHost implements Host {
     try {
       const { status, body } = await get(this.#options.port, '/', healthMsMax, signal);
       if (status !== 200)
-        return { isGreen: false, why: `the app answers ${status}: ${body.trim()}` };
+        return { isGreen: false, why: `the app returned ${status}: ${body.trim()}` };
     } catch (error) {
-      return { isGreen: false, why: `the app does not answer: ${String(error)}` };
+      return { isGreen: false, why: `the app is not responding: ${String(error)}` };
     }
     if (this.#options.app.served > 0) return { isGreen: true };
-    return { isGreen: false, why: 'the proxy sends no requests yet' };
+    return { isGreen: false, why: 'the proxy is not sending requests yet' };
   }
 
   async reboot({ id }: HookFacts): Promise<HookResult> {

@@ -117,7 +117,7 @@ export class Demo {
   async hurry({ hosts }: FleetStatus): Promise<void> {
     for (const { id, whyNot = [] } of hosts) {
       if (whyNot.some(({ kind }) => kind === 'later'))
-        await this.#operator.now(id, 'it is repaired');
+        await this.#operator.now(id, 'it was repaired');
     }
   }
 
@@ -175,7 +175,7 @@ export class Demo {
     while (!(await condition())) {
       this.#options.signal.throwIfAborted();
       if (performance.now() > timeoutAt)
-        throw new Error(`timeout after ${startMsMax / 1000} s, waiting until ${what}`);
+        throw new Error(`timed out after ${startMsMax / 1000} s waiting until ${what}`);
       await sleep(pollMs);
     }
   }

@@ -115,7 +115,7 @@ export class GroupProxy {
       this.lastFailure = failure;
     });
     const backend = this.#next();
-    if (backend === undefined) return fail(503, `no host of ${this.name} is ready`);
+    if (backend === undefined) return fail(503, `no host in ${this.name} is ready`);
     const { method, url: path, headers } = call;
     const onward = request({
       host: '127.0.0.1',
@@ -128,7 +128,7 @@ export class GroupProxy {
     onward.once('error', (error) => fail(502, error.message));
     onward.once('response', (response) => {
       const { statusCode = 502 } = response;
-      if (statusCode >= 500) failure = `a host of ${this.name} answered ${statusCode}`;
+      if (statusCode >= 500) failure = `a host in ${this.name} returned ${statusCode}`;
       response.once('error', (error) => fail(502, error.message));
       response.pipe(answer.writeHead(statusCode, response.headers));
     });

@@ -17,7 +17,10 @@ export function get(
       response.once('error', reject);
       response.once('end', () => resolve({ status: response.statusCode ?? 0, body }));
     });
-    const timer = setTimeout(() => call.destroy(new Error(`no answer within ${msMax} ms`)), msMax);
+    const timer = setTimeout(
+      () => call.destroy(new Error(`no response within ${msMax} ms`)),
+      msMax,
+    );
     call.once('close', () => clearTimeout(timer));
     call.once('error', reject);
     call.end();

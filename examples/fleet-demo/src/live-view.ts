@@ -42,7 +42,7 @@ export class LiveView implements RolloutView {
     this.#terminal.draw([
       '',
       ...groups.flatMap(({ name, limit }) => this.#groupLines(name, limit)),
-      status === undefined ? 'the store does not answer at the moment' : '',
+      status === undefined ? 'the store is not responding' : '',
     ]);
   }
 
@@ -68,7 +68,7 @@ export class LiveView implements RolloutView {
       this.#cell(host, boot?.version ?? '', byId.get(host)),
     );
     const traffic = machines.map(({ name: host }) =>
-      (proxy.isInRotation(host) ? 'gets requests' : 'no requests').padEnd(cellWidth),
+      (proxy.isInRotation(host) ? 'in rotation' : 'no traffic').padEnd(cellWidth),
     );
     const counts = `${proxy.served} requests served, ${proxy.failed} failed`;
     return [

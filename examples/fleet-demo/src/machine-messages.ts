@@ -21,6 +21,6 @@ export type Report =
 
 /** @throws Error if the process was not started by the demo. */
 export function readBootSettings(text: string | undefined): BootSettings {
-  if (text === undefined) throw new Error('a host is started by the demo: npm run demo:fleet');
+  if (text === undefined) throw new Error('hosts must be started by the demo: npm run demo:fleet');
   return JSON.parse(text);
 }

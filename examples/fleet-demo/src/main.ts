@@ -14,13 +14,13 @@ import { runUpdate, type Update } from './update.ts';
 
 const usage = `Usage: npm run demo:fleet -- [options]
 
-Runs three store members and nine hosts in three groups, each in its own process, with one proxy per group under constant
-load. During the first update, the store's leader is killed. The second update breaks the app on the second host that
-gets the update. The exit code is 1 if a request failed, or if more hosts were down than the limits allow.
-For a real fleet, begin with "lockstep reboot init".
+Runs a three-member cluster and nine hosts in three groups, each in its own process, with one proxy per group under
+constant load. The cluster's leader is killed during the first update, and the second update breaks the app on the second
+host that gets it. Exits with 1 if any request failed or more hosts were down than the limits allow.
+For a real fleet, start with "lockstep reboot init".
 
-  --quick           shorter waits
-  --without-limits  let all hosts go down at the same time, to see the demo report failures (one update)
+  --quick           use shorter waits
+  --without-limits  let all hosts go down at the same time, to show how the demo reports failures (one update)
   --help            show this help
 `;
 
@@ -86,7 +86,7 @@ async function play(
   const demo = await Demo.plan({ directory, pace, limited, signal });
   const results: Result[] = [];
   try {
-    terminal.say('Three members of the store and nine hosts are starting.\n');
+    terminal.say('Starting a three-member cluster and nine hosts.\n');
     await demo.startStore();
     await demo.startHosts();
     for (const update of limited ? [good, bad] : [good]) {
@@ -109,5 +109,5 @@ async function play(
 function titleOf({ isBad, version }: Update): string {
   return isBad
     ? `Second update: version ${version} breaks the app on the second host that gets it.`
-    : `First update: version ${version} works, and the store's leader is killed during the rollout.`;
+    : `First update: version ${version} works, but the cluster's leader is killed during the rollout.`;
 }

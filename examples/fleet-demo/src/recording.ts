@@ -73,7 +73,7 @@ export function svgOf(outputs: readonly Output[]): string {
   });
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${8.5 * columns + 32} ${19 * rows + 26}" xml:space="preserve">`,
-    '<title>The demo of a fleet</title>',
+    '<title>Lockstep fleet demo</title>',
     `<style>${style}</style>`,
     '<rect width="100%" height="100%" rx="8" fill="#0d1117"/>',
     ...texts,

@@ -4,20 +4,20 @@ export function reportOf(result: Result): string[] {
   const { update, rollout, groups } = result;
   const lines = [
     '',
-    'group   requests  failed  most down at once: processes ended, hosts without requests',
+    'group   requests  failed  peak hosts down: not running, out of rotation',
     ...groups.map(groupLine),
     '',
-    'host    version  now      process gone  without requests  boot ids (pid)',
+    'host    version  now       not running   out of rotation  boot IDs (pid)',
     ...groups.flatMap(({ hosts }) => hosts.map(hostLine)),
     '',
   ];
   if (rollout.killed !== undefined) {
-    lines.push(`The store's leader ${rollout.killed} was killed during the rollout.`);
+    lines.push(`The cluster's leader, ${rollout.killed}, was killed during the rollout.`);
   }
   const held = rollout.last?.hosts.find(({ state }) => state === 'waiting');
   if (update.isBad && held !== undefined) {
     const why = held.whyNot?.map(({ message }) => message).join('; ');
-    lines.push(`Why ${held.id} does not reboot: ${why}.`);
+    lines.push(`Why ${held.id} is not rebooting: ${why}.`);
   }
   return [...lines, ...faultsOf(result).map((fault) => `FAILED: ${fault}`), ''];
 }
@@ -49,7 +49,7 @@ function endOf({ update, groups }: Result): string {
   const hosts = groups.flatMap((group) => group.hosts);
   const onNew = hosts.filter(({ version }) => version === update.version).length;
   if (update.isBad)
-    return `the bad update stopped with ${hosts.length - onNew} of ${hosts.length} on the old version`;
+    return `the bad update was halted with ${hosts.length - onNew} of ${hosts.length} hosts still on the old version`;
   return `${onNew} of ${hosts.length} hosts rebooted into the good update`;
 }
 

@@ -70,16 +70,22 @@ test('faultsOf returns a sentence for each exceeded limit and each missing step'
       { groups: [group({ failed: 2, lastFailure: 'reset' })] },
       /^2 requests to web failed \(reset\)$/,
     ],
-    [{ groups: [group({ served: 0 })] }, /^web served nothing$/],
-    [{ groups: [group({ mostOff: 2 })] }, /^2 hosts of web were down at once, the limit is 1$/],
-    [{ groups: [group({ mostOut: 3 })] }, /^3 hosts of web were down at once, the limit is 1$/],
+    [{ groups: [group({ served: 0 })] }, /^web served no requests$/],
+    [
+      { groups: [group({ mostOff: 2 })] },
+      /^2 hosts in web were down at the same time, but the limit is 1$/,
+    ],
+    [
+      { groups: [group({ mostOut: 3 })] },
+      /^3 hosts in web were down at the same time, but the limit is 1$/,
+    ],
     [{ rollout: { ...rollout, killed: undefined } }, /^no leader was killed$/],
     [{ rollout: { ...rollout, isOver: false } }, /^3 of 3 hosts were done after 30 s$/],
     [
       { groups: [group({ hosts: [{ ...first, boots: [{ id: 'x', pid: 1 }] }, ...others] })] },
       /^web-1 did not reboot$/,
     ],
-    [{ update: bad, rollout: { ...rollout, isOver: false } }, /^failures had not stopped/],
+    [{ update: bad, rollout: { ...rollout, isOver: false } }, /^failures had not halted/],
     [{ update: { ...bad, version: '2' } }, /^3 of 3 hosts got the bad version$/],
   ];
   for (const [change, fault] of cases) {

@@ -60,18 +60,18 @@ export function resultOf(update: Update, rollout: Rollout, demo: Demo): Result {
 export function faultsOf({ update, rollout, groups: found }: Result): string[] {
   const faults: string[] = [];
   for (const { name, limit, served, failed, lastFailure, mostOff, mostOut } of found) {
-    if (served === 0) faults.push(`${name} served nothing`);
+    if (served === 0) faults.push(`${name} served no requests`);
     if (failed > 0) faults.push(`${failed} requests to ${name} failed (${lastFailure})`);
     const most = Math.max(mostOff, mostOut);
     if (most > limit)
-      faults.push(`${most} hosts of ${name} were down at once, the limit is ${limit}`);
+      faults.push(`${most} hosts in ${name} were down at the same time, but the limit is ${limit}`);
   }
   const hosts = found.flatMap((group) => group.hosts);
   const onNew = hosts.filter(({ version }) => version === update.version).length;
   const seconds = Math.round(rollout.seconds);
   if (update.killsLeader && rollout.killed === undefined) faults.push('no leader was killed');
   if (update.isBad) {
-    if (!rollout.isOver) faults.push(`failures had not stopped the rollout after ${seconds} s`);
+    if (!rollout.isOver) faults.push(`failures had not halted the rollout after ${seconds} s`);
     if (2 * onNew >= hosts.length)
       faults.push(`${onNew} of ${hosts.length} hosts got the bad version`);
     return faults;

@@ -78,7 +78,7 @@ export class Store {
       this.#pauses.add(pause);
       return `${member.name} (pid ${child.pid})`;
     }
-    throw new Error('the store has no leader');
+    throw new Error('the cluster has no leader');
   }
 
   async stop(): Promise<void> {
@@ -103,7 +103,7 @@ export class Store {
     return new Promise((resolve, reject) => {
       child.once('message', () => resolve());
       child.once('error', reject);
-      child.once('exit', () => reject(new Error(`the member ${member.name} exited: ${output}`)));
+      child.once('exit', () => reject(new Error(`member ${member.name} exited: ${output}`)));
     });
   }
 }

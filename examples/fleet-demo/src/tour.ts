@@ -16,7 +16,7 @@ const breakMs = 5_000;
 
 if (process.argv.length > 2) {
   process.stderr.write(
-    'npm run demo takes no options. For a run that checks itself: npm run demo:fleet\n',
+    'npm run demo takes no options. For an automated run that checks its results, use: npm run demo:fleet\n',
   );
   process.exitCode = 2;
 } else process.exitCode = await main(stopSignal());
@@ -31,31 +31,31 @@ async function main(signal: AbortSignal): Promise<number> {
   const demo = await Demo.plan({ directory, pace: usualPace, limited: true, signal });
   const shop = new Shop(demo.store.endpoints, say);
   try {
-    say('Three members of the store are starting. Nothing on this machine will reboot.');
+    say('Starting a three-member cluster. Nothing on this machine will actually reboot.');
     await demo.startStore();
     await shop.start();
     say(welcome(demo.store.endpoints));
     const typed = typedLetters().on('k', () => killLeader(demo));
     await demo.startHosts();
-    say('Nine hosts serve requests with version 1.');
+    say('Nine hosts are serving requests on version 1.');
     for (let version = 2; ; version += 2) {
       await rollOut({ version: `${version}`, isBad: false, killsLeader: false }, demo, signal);
       await rollOut({ version: `${version + 1}`, isBad: true, killsLeader: false }, demo, signal);
-      say('Type r and Enter to repair the failed host, and to publish a version that works.');
+      say('Type r and press Enter to repair the failed host and publish a working version.');
       await once(typed, 'r', { signal });
       await demo.repair();
-      say('The host is repaired. Its group stays stopped until you choose Resume under Fleet.');
+      say('The host is repaired. Its group stays halted until you click Resume on the Fleet page.');
     }
   } catch (error) {
     if (signal.aborted) return 0;
-    process.stderr.write(`The demo has failed: ${messageOf(error)}\n`);
+    process.stderr.write(`The demo failed: ${messageOf(error)}\n`);
     return 1;
   } finally {
     process.stdin.destroy();
     await shop.stop();
     await demo.stop();
     await rm(directory, { recursive: true, force: true });
-    say('\nThe demo has stopped, and has left nothing behind.');
+    say('\nThe demo has stopped and cleaned up after itself.');
   }
 }
 
@@ -63,13 +63,13 @@ function welcome(endpoints: readonly string[]): string {
   return `
 Open the console: http://${endpoints[0]}/#fleet
 
-  Fleet    nine hosts reboot into a new version; pause a group, and resume it
+  Fleet    nine hosts reboot into a new version; try pausing and resuming a group
   Jobs     three replicas share one job, and each run happens once
-  Locks    one replica holds the lock "invoices", and two wait
-  Keys     change or undo a setting in shop/, and see it arrive here
+  Locks    one replica holds the "invoices" lock while two wait
+  Keys     change or undo a setting in shop/ and watch it appear here
 
 In another shell: export LOCKSTEP_ENDPOINTS=${endpoints.join(',')}
-Type k and Enter to kill the store's leader. Ctrl-C ends the demo.
+Type k and press Enter to kill the cluster's leader. Press Ctrl-C to stop the demo.
 `;
 }
 
@@ -84,9 +84,8 @@ function typedLetters(): EventEmitter {
 
 function killLeader({ store }: Demo): void {
   store.killLeader().then(
-    (leader) =>
-      say(`The store's leader ${leader} is killed with SIGKILL. It starts again in two seconds.`),
-    (error: unknown) => say(`No leader was killed: ${messageOf(error)}`),
+    (leader) => say(`Killed the leader, ${leader}, with SIGKILL. It will restart in two seconds.`),
+    (error: unknown) => say(`Could not kill the leader: ${messageOf(error)}`),
   );
 }
 
@@ -96,7 +95,7 @@ async function rollOut(update: Update, demo: Demo, signal: AbortSignal): Promise
   await sleep(breakMs, undefined, { signal });
   await demo.publish(version, isBad);
   say(
-    `Version ${version} is published. ${isBad ? 'It breaks the app on the second host that gets it.' : 'The hosts reboot in turn.'}`,
+    `Published version ${version}. ${isBad ? 'It breaks the app on the second host that gets it.' : 'The hosts will take turns rebooting.'}`,
   );
   for (;;) {
     await sleep(pollMs, undefined, { signal });
@@ -107,7 +106,7 @@ async function rollOut(update: Update, demo: Demo, signal: AbortSignal): Promise
     if (!isBad) await demo.hurry(status).catch(() => {});
   }
   say(
-    `${isBad ? `Lockstep has stopped version ${version}` : `All hosts run version ${version}`}. ${requestsOf(demo)}`,
+    `${isBad ? `Lockstep has blocked version ${version}` : `All hosts are running version ${version}`}. ${requestsOf(demo)}`,
   );
 }
 
@@ -115,5 +114,5 @@ function requestsOf({ groups }: Demo): string {
   const proxies = [...groups.values()].map(({ proxy }) => proxy);
   const sum = (name: 'served' | 'failed'): number =>
     proxies.reduce((all, one) => all + one[name], 0);
-  return `${sum('served')} requests were served, and ${sum('failed')} failed.`;
+  return `${sum('served')} requests were served and ${sum('failed')} failed.`;
 }

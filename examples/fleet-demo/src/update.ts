@@ -40,7 +40,7 @@ export async function runUpdate(
 ): Promise<Rollout> {
   const began = performance.now();
   await demo.publish(update.version, update.isBad);
-  view.say(`The update to version ${update.version} is published.`);
+  view.say(`Published version ${update.version}.`);
   let last: FleetStatus | undefined;
   let killed: string | undefined;
   let overSince: number | undefined;
@@ -62,7 +62,7 @@ export async function runUpdate(
         doneWith(update, status) >= doneBeforeKill
       ) {
         killed = await demo.store.killLeader();
-        view.say(`The store's leader ${killed} is killed with SIGKILL.`);
+        view.say(`Killed the leader, ${killed}, with SIGKILL.`);
       }
       overSince = hasEnded(update, status, demo) ? (overSince ?? performance.now()) : undefined;
       const quietForMs = update.isBad ? quietMs : 0;
