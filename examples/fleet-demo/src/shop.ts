@@ -7,7 +7,8 @@ const replicas = ['shop-1', 'shop-2', 'shop-3'];
 const folder = 'shop/';
 const reportEveryMs = 5_000;
 const reportMs = 1_500;
-const invoiceMs = 3_000;
+/** Long enough for a visitor to take the lock from its holder in the console. */
+const invoiceMs = 60_000;
 
 /** The earlier values give the console a history to show, and to undo. */
 const changes = [
