@@ -495,7 +495,7 @@ test('a change says if it gives the file of a folder another form', async (t) =>
     pin: '12',
   });
   const nested = `${(await pipe('json', '{"db":{"port":1}}', 'a', '--yes')).stdout}`;
-  assert.match(nested, /^~ a\/: .*"lockstep files" will write objects and numbers/m);
+  assert.match(nested, /^~ a\/: .*the "files" command will write objects and numbers/m);
   assert.deepEqual(await written(), { N: '5', PORT: 80, pin: '12', db: { port: 1 } });
   await run('put', 'c/PORT', '80');
   const flat = `${(await run('copy', 'c', 'a', '--delete', '--yes')).stdout}`;

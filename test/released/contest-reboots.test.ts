@@ -165,9 +165,12 @@ await withVersions(['75970e6'], ([early]) => {
     await fleet.until(({ hosts: [host] }) => host?.refusedAt !== host?.refused?.[0]?.at);
     await assert.rejects(
       fleet.run(fleet.operator.confirm('web-1')),
-      /is of version 0\.1\.0, which does not describe its machine/,
+      /runs version 0\.1\.0, which does not identify its machine/,
     );
-    assert.match(hostLines(await fleet.host('web-1'), 0).join('\n'), /another machine was refused/);
+    assert.match(
+      hostLines(await fleet.host('web-1'), 0).join('\n'),
+      /another machine with the same ID was rejected/,
+    );
     clone.killAgent();
     clone.agentVersion = undefined;
     clone.startAgent();
@@ -202,7 +205,10 @@ await withVersions(['a5d7deb'], ([old]) => {
     const { signal } = over;
     const running = old.rebootCoordinator.coordinate(client, { signal, identity: 'old-1' });
     await fleet.inState('web-1', 'done', 150_000);
-    assert.match((await fleet.status()).warnings?.join() ?? '', /^old-1 runs an earlier version/);
+    assert.match(
+      (await fleet.status()).warnings?.join() ?? '',
+      /^the coordinator on old-1 is running an older version/,
+    );
     over.abort();
     await fleet.run(running);
     await fleet.run(client.close());
@@ -236,7 +242,7 @@ await withVersions(['a5d7deb'], ([old]) => {
     await fleet.inState('db-1', 'done');
     assert.match(
       (await reasonsOf(fleet, 'given back')).join(),
-      /(down: db-2|db-2 fails its checks)$/,
+      /(down: db-2|db-2 is failing its checks)$/,
     );
   });
 });
@@ -247,7 +253,7 @@ await withVersions(['085b682'], ([old]) => {
     await fleet.group('web', { limit: { count: 1 } });
     fleet.add('web-1', { group: 'web' }, old);
     await fleet.pass(5_000);
-    await assert.rejects(fleet.group('web', { canary: 'web' }), /first upgrade and restart web-1$/);
+    await assert.rejects(fleet.group('web', { canary: 'web' }), /upgrade and restart web-1 first$/);
   });
 });
 
@@ -264,7 +270,7 @@ await withVersions(releasesSince('085b682'), (versions) => {
       assert.deepEqual([one.running, drained.size], ['v1', 0]);
       assert.match(
         (await reasonsOf(fleet, 'given back')).join(),
-        /(down: db-2|db-2 fails its checks)$/,
+        /(down: db-2|db-2 (fails|is failing) its checks)$/,
       );
       other.turnRed(undefined);
       await fleet.inState('db-1', 'done');

@@ -289,7 +289,7 @@ for (const release of releasesSince('085b682')) {
       assert.match(unknown.find(({ id }) => id === 'unsure')?.why ?? '', /the mirror is down/);
       assert.equal(
         standstills.find(({ group }) => group === 'stuck')?.why,
-        'stuck-1.example fails its checks, so stuck-2.example waits',
+        'stuck-1.example is failing its checks, so stuck-2.example is waiting',
       );
     });
   });

@@ -120,7 +120,7 @@ function checkFinished(disk: SystemDisk): void {
   if (isBeingReplaced(location)) {
     throw new Error(
       `recovery of the member in ${location} was interrupted, and its original files are ` +
-        `in ${oldFilesOf(location)}. Rerun "lockstep member recover" or the restore (either ` +
+        `in ${oldFilesOf(location)}. Run "lockstep member recover" again, or the restore (either ` +
         'one moves the files back first), or remove both directories to start with no data',
     );
   }

@@ -33,6 +33,65 @@ const changing = [
   /^member list: (client|peer)Address$/,
 ];
 
+/** Phrases in the problems of `reboot status` that were reworded after 1.3.0, and their replacements. */
+const rewordings: readonly (readonly [RegExp, string])[] = [
+  [/^a check is red/, 'a check is failing'],
+  [/asks to be this host/, 'claims to be this host'],
+  [/^correct the host/, 'fix the host'],
+  [/^find out why, and then:/, 'investigate, then run:'],
+  [
+    /^hosts take a newer version by themselves; after any other repair:/,
+    'a newer version will roll out automatically; to retry this one, run:',
+  ],
+  [/(its replacement|the host is gone):/g, '$1, run:'],
+  [
+    /^it counts as up when its checks have stayed green/,
+    'it will count as up once its checks have passed for the soak period',
+  ],
+  [/^it has waited too long for its reboot/, 'it has been waiting too long to reboot'],
+  [/gives no sign of life/, 'is not responding'],
+  [/^lockstep reboot groups set/, 'to declare it, run: $&'],
+  [
+    /^look at its console, and only if it cannot come back:/,
+    'check its console, and only if it cannot be recovered, run:',
+  ],
+  [/so its messages wait/, 'so messages are queued'],
+  [
+    /the state directory of its agent, and run (\S+); or set --id/,
+    "the agent's state directory, then run $1 (or set --id instead)",
+  ],
+  [
+    /^repair it, and then try it, or set another:/,
+    'fix the webhook, then test or replace it with:',
+  ],
+  [/^start it, or if it is gone:/, 'start the agent, or if the host is gone, run:'],
+  [
+    /^the agent of (\S+) cannot read HAProxy's page/,
+    "the agent on $1 is too old to read HAProxy's stats page",
+  ],
+  [/^the group (\S+) is stopped, since/, 'the rollout in group $1 is halted:'],
+  [/failed with the update to/, 'failed on the update to'],
+  [/repair the hosts, and then:/, 'fix the hosts, then run:'],
+  [/^the group (\S+) is not declared/, 'group $1 is not declared'],
+  [/^the host is removed at/, 'the host will be removed at'],
+  [
+    /^the limit (\d+) counts as 1, (.*); to confirm it:/,
+    'the limit of $1 is treated as 1 $2; to confirm it, run:',
+  ],
+  [
+    /^the (machine .*) has the same id, so nothing reboots or counts it/,
+    '$1 has the same ID, so it is neither rebooted nor counted',
+  ],
+  [/^upgrade that agent, and restart it/, 'upgrade and restart that agent'],
+];
+
+/** Returns the current wording of a message that a release printed. Stored text is not affected. */
+function reworded(path: string, value: unknown): unknown {
+  if (typeof value !== 'string' || !/\.(problems\.\d+\.(why|cure)|heldBack)$/.test(path))
+    return value;
+  return rewordings.reduce((text, [before, after]) => text.replace(before, after), value);
+}
+
 /** Returns the arguments of a command for a member. The default output is JSON. */
 export function commandLine(
   args: readonly string[],
@@ -111,7 +170,7 @@ function fieldDifferences(expected: unknown, actual: unknown, path: string): Dif
       fieldDifferences(value, actual[name], below(path, name)),
     );
   }
-  if (expected === actual) return [];
+  if (expected === actual || reworded(path, expected) === actual) return [];
   return [{ path, sentence: `is ${shown(actual)} and not ${shown(expected)}` }];
 }
 

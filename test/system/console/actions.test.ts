@@ -65,7 +65,7 @@ describe('the actions of the console', { skip: noBrowser }, () => {
   test('pauses and resumes a group, only after a question that says what happens', async (t) => {
     const page = await openAs(t, 'ada', 'fleet');
     await button(group(page, 'web'), 'Pause…').click();
-    await page.getByRole('dialog').getByText('No host of the group gets a slot').waitFor();
+    await page.getByRole('dialog').getByText('No host in the group will get a slot').waitFor();
     await page.keyboard.press('Escape');
     assert.equal(await root.get(keys.groupPause('web')), undefined);
     await button(group(page, 'web'), 'Pause…').click();
@@ -155,7 +155,7 @@ describe('the actions of the console', { skip: noBrowser }, () => {
       '4 hosts are not connected',
       'Host db-1 is down',
       'Host first cannot tell whether it needs a reboot',
-      'Host web-2 gave its slot back',
+      'Host web-2 returned its slot',
     ]);
     await button(concern(page, 'fleet is paused'), 'Resume…').click();
     await confirm(page, 'Resume');
@@ -163,7 +163,7 @@ describe('the actions of the console', { skip: noBrowser }, () => {
     await page.evaluate("location.hash = '#fleet/first'");
     await details(page).getByText('exit 7').first().waitFor();
     await shows(group(page, 'db').locator('.rollout'), ['0 of 5 up to date · 5 down or unknown']);
-    await page.locator('[data-host=db-1]').getByText('a check is red').waitFor();
+    await page.locator('[data-host=db-1]').getByText('check failing').waitFor();
   });
 
   test('records no release of a lock whose holder had left, and hides a secret that is duplicated', async (t) => {
@@ -213,8 +213,8 @@ describe('the actions of the console', { skip: noBrowser }, () => {
     await root.put(keys.breaker('db'), '{}');
     const page = await openAs(t, 'ada', '');
     await shows(page.locator('.concern h3 a'), [
-      'Version 6.1.0-32-amd64 is stopped',
-      'Group db is stopped',
+      'Version 6.1.0-32-amd64 is blocked',
+      'Group db is halted',
     ]);
     for (const title of ['Version', 'Group db']) {
       await button(concern(page, title).first(), 'Resume…').click();
@@ -231,7 +231,7 @@ describe('the actions of the console', { skip: noBrowser }, () => {
     await shows(group(page, 'db').locator('.timeline li'), ['db-1 failed for 38 min']);
     await details(page).getByRole('link', { name: 'db-1' }).click();
     await shows(details(page), [
-      /^db-1 .*failed for 38 min The check "postgres" stayed red.* Reboot for /,
+      /^db-1 .*failed for 38 min The check "postgres" stayed red.* Reboot reason /,
     ]);
   });
 
@@ -292,7 +292,7 @@ describe('the actions of the console', { skip: noBrowser }, () => {
     await shows(page.locator('.concern h3 a'), [
       /^Host db-1 has failed/,
       'Job mail has failed',
-      'Group db waits for you',
+      'Group db needs attention',
       'Long wait for the lock deploy',
     ]);
     await shows(page.locator('header .count'), ['4 need attention']);
@@ -324,7 +324,7 @@ describe('the actions of the console', { skip: noBrowser }, () => {
       /^Started a run of the job mail just now by ada/,
       /^Released the lock deploy held by worker-1 just now by ada/,
       /^Asked worker-1 to release the lock deploy just now by ada/,
-      /^Released the slot of db-1 “postgres is up again” just now by ada/,
+      /^Released the slot held by db-1 “postgres is up again” just now by ada/,
     ]);
   });
 });

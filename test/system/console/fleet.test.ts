@@ -57,10 +57,8 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
     await details(page).getByText('it is next').waitFor();
     const grant = { id: 'grant-7', at: Date.now(), startBy: Date.now() + 300_000 };
     await writeHost(hostOf('web-1', { state: 'granted', request, grant }));
-    await group(page, 'web').getByText('1 of 1 slot taken').waitFor();
-    await details(page)
-      .getByText('the group "web" has 1 of 1 slots taken', { exact: true })
-      .waitFor();
+    await group(page, 'web').getByText('1 of 1 slot in use').waitFor();
+    await details(page).getByText('group "web" has 1 of 1 slots in use', { exact: true }).waitFor();
     for (const state of ['draining', 'rebooting', 'verifying', 'overdue', 'failed'] as const) {
       await writeHost(hostOf('web-1', { state, request, grant }));
       await cell(page, `web-1 ${state}`).waitFor();
@@ -72,19 +70,19 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
     await details(page).getByText('grant-7').waitFor({ state: 'detached' });
     await client.delete(keys.host('web-1'));
     await cell(page, 'web-1').waitFor({ state: 'detached' });
-    await details(page).getByText('This host is not registered any more.').waitFor();
+    await details(page).getByText('This host is no longer registered.').waitFor();
   });
 
   test('shows why a group is blocked and what is wrong with a host', async (t) => {
     const loop = { cause: '6.2', boots: 3 };
     await register(hostOf('web-1'), hostOf('web-2', { state: 'waiting', request: wish, loop }));
     const page = await suite.open(t, 'fleet');
-    await cell(page, 'web-2 waiting .*stopped').waitFor();
+    await cell(page, 'web-2 waiting .*quarantined').waitFor();
     const order = JSON.stringify({ by: 'ann', reason: 'holiday', at: Date.now() });
     await client.put(keys.groupPause('web'), order);
     await group(page, 'web').getByText('paused by ann: holiday').waitFor();
     await client.put(keys.breaker('web'), '{}');
-    await group(page, 'web').getByText('stopped', { exact: true }).waitFor();
+    await group(page, 'web').getByText('halted', { exact: true }).waitFor();
     const soon = new Date(Date.now() + 48 * 3_600_000).toISOString().slice(0, 10);
     const windows = [`${soon} 02:00 .. ${soon} 04:00`];
     const day = new Date(`${soon}T02:00Z`).getDate();
@@ -107,7 +105,7 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
     await client.put(keys.fleet, '{"limit":{"count":1}}');
     const page = await suite.open(t, 'fleet');
     await cell(page, 'web-1 rebooting').waitFor();
-    const warning = page.getByText('All reboots wait');
+    const warning = page.getByText('All reboots are on hold');
     assert.equal(await warning.count(), 0);
     await writeHost(hostOf('web-1', { state: 'failed', request: wish, grant }));
     await warning.waitFor();
@@ -140,7 +138,7 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
     await page.keyboard.press('End');
     assert.equal(await focused(), 'web-30');
     await page.keyboard.press('Escape');
-    await page.getByText('Choose a host to see').waitFor();
+    await page.getByText('Select a host to see').waitFor();
     assert.equal(await focused(), 'web-30', 'the position in the grid is kept');
   });
 
@@ -150,7 +148,7 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
     await client.delete(keys.alive('web-2'));
     const page = await suite.open(t, 'fleet/web-2');
     await group(page, 'web')
-      .getByText('1 of 1 slot taken, 1 host not connected', { exact: true })
+      .getByText('1 of 1 slot in use, 1 host not connected', { exact: true })
       .waitFor();
     await details(page).getByRole('heading', { name: 'web-2' }).waitFor();
     await cell(page, 'web-1').click();

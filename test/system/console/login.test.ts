@@ -105,7 +105,7 @@ describe('the console of a cluster with users', { skip: noBrowser }, () => {
     const revoke = page.getByRole('button', { name: `Revoke lease …${id.slice(-4)}` });
     assert.equal(await revoke.isDisabled(), true);
     await page.getByRole('link', { name: 'Fleet' }).click();
-    await page.getByText(/You are not allowed to read the records of the fleet/).waitFor();
+    await page.getByText(/You are not allowed to read the fleet's records/).waitFor();
     await root.leases.revoke(id);
   });
 

@@ -23,7 +23,7 @@ test('the demo has all uses alive, lets the visitor act, and leaves nothing behi
   const witness = { describe: () => output };
   const said = (pattern) => until(`the demo says ${pattern}`, () => pattern.test(output), witness);
 
-  await said(/Ctrl-C ends the demo/);
+  await said(/Ctrl-C to stop the demo/);
   const address = /Open the console: (\S+)/.exec(output)[1];
   assert.match(await (await fetch(address)).text(), /Lockstep/);
   const client = new Client({
@@ -41,10 +41,10 @@ test('the demo has all uses alive, lets the visitor act, and leaves nothing behi
     witness,
   );
   assert.equal((await new KeyHistory(client).changes('shop/banner')).events.length, 2);
-  await said(/Nine hosts serve/);
+  await said(/Nine hosts are serving/);
 
   demo.stdin.write('k\n');
-  await said(/leader .* is killed/);
+  await said(/Killed the leader, .* with SIGKILL/);
   await client.put('shop/banner', 'Closed');
   await said(/The shop now uses .*"banner":"Closed"/);
 

@@ -223,7 +223,7 @@ describe('the FleetLock server of "lockstep reboot serve"', () => {
     });
     program.kill('SIGINT');
     assert.equal((await program.ended()).code, 0, program.describe());
-    assert.match(program.stderr, /granted a of web, slot 1, by coordinator/);
+    assert.match(program.stderr, /granted a in web, slot 1, by coordinator/);
     await own.kill();
   });
 
@@ -275,14 +275,14 @@ describe('the FleetLock server of "lockstep reboot serve"', () => {
     assert.equal((await ask('lock', 'job-1')).code, 0);
     const full = await ask('lock', 'job-2', '--wait', '2s');
     assert.equal(full.code, 121);
-    assert.match(full.stderr, /no slot was free within 2s: 423 failed_lock_semaphore_full/);
+    assert.match(full.stderr, /no slot became available within 2s: 423 failed_lock_semaphore_full/);
     const waiting = ask('lock', 'job-2');
     assert.equal((await ask('unlock', 'job-1')).code, 0);
     assert.equal((await waiting).code, 0);
     assert.equal((await ask('unlock', 'job-2')).code, 0);
     const unknown = await ask('lock', 'job-1', '--group', 'bd');
     assert.equal(unknown.code, 1);
-    assert.match(unknown.stderr, /refused: 400 unknown_group: the group "bd" is not declared/);
+    assert.match(unknown.stderr, /rejected: 400 unknown_group: group "bd" is not declared/);
     const file = join(temporaryDirectory(), 'token');
     writeFileSync(file, `${token}\n`);
     assert.equal((await ask('lock', 'job-1', '--group', 'vault')).code, 1);
@@ -298,7 +298,7 @@ describe('the FleetLock server of "lockstep reboot serve"', () => {
       ...['--group', 'web', '--id', 'x', '--timeout', '1s'],
     ]);
     assert.equal(code, 2);
-    assert.match(stderr, /no server answers at 127\.0\.0\.1:\d+: .*ECONNREFUSED/);
+    assert.match(stderr, /no response from 127\.0\.0\.1:\d+: .*ECONNREFUSED/);
   });
 
   test('accepts only certificates of its client CA, each for its own group', async () => {

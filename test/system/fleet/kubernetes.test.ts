@@ -168,7 +168,7 @@ describe('the drain commands for Kubernetes', { skip: noKubectl, concurrency: tr
     await until('the pod is evicted', () => kubernetes.evictions.length > 0);
     kubernetes.node.unschedulable = false;
     kubernetes.pods = [];
-    await assert.rejects(draining, { code: 1, stderr: /uncordoned the node worker-1/ });
+    await assert.rejects(draining, { code: 1, stderr: /uncordoned node worker-1/ });
   });
 
   test('drain the node if a pod moves to another node before its eviction', async (t) => {

@@ -242,14 +242,14 @@ describe('a reboot agent', { concurrency: 3 }, () => {
     assert.match(
       second.stderr,
       new RegExp(
-        `^lockstep: another agent already runs on this host, from .*state \\(process ${first.pid}\\); stop it first\n$`,
+        `^lockstep: another agent is already running on this host with state directory .*state \\(PID ${first.pid}\\); stop it first\n$`,
       ),
     );
     first.kill('SIGTERM');
     assert.deepEqual(await first.ended(), { code: 0, signal: null }, first.describe());
     assert.match(
       first.stdout,
-      /^\S+Z {2}runs for second \(id second\) of the group web, boot boot-1\n/,
+      /^\S+Z {2}started on second \(id second\) in group web, boot boot-1\n/,
     );
   });
 
@@ -268,11 +268,11 @@ describe('a reboot agent', { concurrency: 3 }, () => {
     assert.equal(code, 1);
     assert.match(
       stderr,
-      /^lockstep: the id shared belongs to another machine: .* lockstep reboot confirm shared\. /,
+      /^lockstep: ID shared belongs to another machine: .* lockstep reboot confirm shared\. /,
     );
     const rehearsal = theirs.start('--dry-run');
     assert.equal((await rehearsal.ended()).code, 1);
-    assert.match(rehearsal.stderr, /the id shared belongs to another machine/);
+    assert.match(rehearsal.stderr, /ID shared belongs to another machine/);
   });
 
   test('stops without the store, and does not wait for the timeout of its calls', async (t) => {
@@ -296,13 +296,13 @@ describe('a reboot agent', { concurrency: 3 }, () => {
     const rehearsal = host.start('--dry-run');
     assert.equal((await rehearsal.ended()).code, 0, rehearsal.describe());
     for (const line of [
-      /^dry run {2}nothing is written, drained or rebooted, no slot is held$/m,
+      /^dry run {2}nothing will be written, drained or rebooted, and no slot will be taken$/m,
       /^boot {5}boot-1, version /m,
       /^sources {2}file:.*need: yes, .*need: a new kernel$/m,
       /^drain {4}would run .*hook drain$/m,
       /^policy {3}limit: 20$/m,
-      /^checks {3}red: command:test -e /m,
-      /^slot {5}it would wait:\n {9}a check is red /m,
+      /^checks {3}failing: command:test -e /m,
+      /^slot {5}it would wait:\n {9}a check is failing /m,
     ]) {
       assert.match(rehearsal.stdout, line);
     }

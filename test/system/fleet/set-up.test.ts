@@ -51,9 +51,11 @@ async function startFleet(t: TestContext) {
 describe('the set-up of a fleet', { concurrency: 3 }, () => {
   test('init makes a store with TLS and users, a group and the webhook, and can be repeated', async (t) => {
     const { web, first, token, options } = await startFleet(t);
-    assert.deepEqual(web.texts, ['Lockstep will report the reboots of a fleet here']);
+    assert.deepEqual(web.texts, [
+      'Test message: Lockstep will post fleet reboot notifications here',
+    ]);
     const { output } = await on(first, 'reboot', 'groups', 'get', 'web');
-    assert.match(output, /limit +1\n.*canary +the group web, for 1h\n/s);
+    assert.match(output, /limit +1\n.*canary +group web, for 1h\n/s);
     const anonymous = ['get', 'a', '--endpoints', options.address, '--cacert', first.paths.ca];
     assert.match((await lockstep(anonymous)).stderr, /authentication is enabled/);
     const { admin, caKey, memberKey, rootPassword, token: tokenFile } = first.paths;
@@ -88,7 +90,10 @@ describe('the set-up of a fleet', { concurrency: 3 }, () => {
     write(host.root, { 'boot-id': 'boot-2' });
     await host.run('systemctl', 'restart', agentUnit);
     await until('the webhook hears', () => /back in service/.test(web.texts.join()), { describe });
-    assert.doesNotMatch(describe(), new RegExp(`${decodeToken(token)?.login?.password}|rights`));
+    assert.doesNotMatch(
+      describe(),
+      new RegExp(`${decodeToken(token)?.login?.password}|have permission`),
+    );
   });
 
   test('init keeps the token out of the arguments of join, and refuses a host of another fleet', async (t) => {
@@ -120,7 +125,7 @@ describe('the set-up of a fleet', { concurrency: 3 }, () => {
     await on(first, 'reboot', 'groups', 'set', 'web', '--no-balancers');
     await host.join(token, [...serves, '--health-port', `${ports + 1}`]);
     const isNamed = async () =>
-      /no balancer asks on port/.test((await on(first, 'reboot', 'status')).output);
+      /no health checks received on port/.test((await on(first, 'reboot', 'status')).output);
     await until('status says what is missing', isNamed);
     await first.stop(memberUnit);
     await host.run('systemctl', 'restart', agentUnit);
@@ -133,7 +138,7 @@ describe('the set-up of a fleet', { concurrency: 3 }, () => {
     const host = new SetUpHost(t, 'web-2');
     const serves = ['--serves', `${web.url}/health`, '--agent-check', `${await freePortRun(1)}`];
     const { text } = await host.join(token, [...host.pretence, ...serves]);
-    assert.match(String(text), /web-2 is up.*does not reboot yet.*agent-check agent-port/);
+    assert.match(String(text), /web-2 is up.*cannot reboot yet.*agent-check agent-port/);
     const [files, agent] = [filesOf(host), host.services.get(agentUnit)];
     assert.match(String((await host.join(token)).text), /nothing was changed/);
     assert.deepEqual([filesOf(host), host.services.get(agentUnit) === agent], [files, true]);
@@ -141,7 +146,7 @@ describe('the set-up of a fleet', { concurrency: 3 }, () => {
     await assertRefused(
       host,
       () => host.join(token),
-      /refuses this token, which may have been replaced/,
+      /rejected this token, which may have been replaced/,
     );
     const alive = async () =>
       (await on(first, 'get', new FleetKeys().alive('web-2'), '-w', 'json')).output.match(
@@ -163,14 +168,20 @@ describe('the set-up of a fleet', { concurrency: 3 }, () => {
         host.join(token, [...host.pretence, ...words]);
     const serves = ['--serves', `${web.url}/health`];
     const slips: [() => Promise<unknown>, RegExp][] = [
-      [() => host.join(token.slice(0, -9)), /the token is cut or damaged; repeat/],
-      [withOptions('--serves', `${web.url}/helth`), /404\n.*correct --serves/],
-      [withOptions('--serves', '127.0.0.1:8080'), /is not a URL such as/],
+      [
+        () => host.join(token.slice(0, -9)),
+        /the token is truncated or corrupt; to print the token, rerun/,
+      ],
+      [withOptions('--serves', `${web.url}/helth`), /404\n.*fix the --serves URL/],
+      [withOptions('--serves', '127.0.0.1:8080'), /must be a URL such as/],
       [withOptions('--serves', 'http://192.0.2.1/'), /which is not this host/],
       [withOptions(...serves, '--agent-check', `${web.port}`), /EADDRINUSE.*--agent-check/],
       [withOptions('--group', 'wbe'), /unknown group "wbe"; declared groups are web/],
       [withOptions('--zoen', 'a'), /unknown option '--zoen'/],
-      [withOptions('--state-dir', host.path('boot-id/a')), /cannot read the secret|does not start/],
+      [
+        withOptions('--state-dir', host.path('boot-id/a')),
+        /cannot read this host's secret|failed to start/,
+      ],
     ];
     for (const [attempt, message] of slips) await assertRefused(host, attempt, message);
     assert.match((await on(first, 'reboot', 'status')).output, /the fleet: 0 hosts/);
@@ -178,20 +189,20 @@ describe('the set-up of a fleet', { concurrency: 3 }, () => {
     await assertRefused(host, withOptions(), /run it as root/);
     host.isRoot = true;
     writeFileSync(host.paths.agent, 'LOCKSTEP_ENDPOINTS=a:1\n');
-    await assertRefused(host, withOptions(), /has settings that join has not written/);
+    await assertRefused(host, withOptions(), /contains settings that were not written by join/);
     rmSync(host.paths.agent);
     await withOptions()();
     const clone = new SetUpHost(t, 'web-2');
     await assertRefused(
       clone,
       () => clone.join(token, clone.pretence),
-      /another machine with the id/,
+      /another machine in the fleet has the same ID/,
     );
     await first.stop(memberUnit);
     await assertRefused(
       clone,
       () => clone.join(token, clone.pretence),
-      /cannot reach the store.*firewalls/,
+      /cannot reach the store.*firewall/,
     );
   });
 
@@ -200,7 +211,7 @@ describe('the set-up of a fleet', { concurrency: 3 }, () => {
     const options = { notify: `${web.url}/hook`, address: `127.0.0.1:${await freePortRun(2)}` };
     const slips: [object, RegExp][] = [
       [{ notify: undefined }, /missing --notify/],
-      [{ notify: `${web.url}/hok` }, /has not accepted a message \(status 404\)/],
+      [{ notify: `${web.url}/hok` }, /did not accept a test message \(status 404\)/],
       [{ address: `127.0.0.1:${web.port}` }, /port \d+ is in use by another program/],
       [{ address: '192.0.2.1' }, /is not one of this host's addresses/],
       [{ address: 'https://a' }, /must be the host's IP address or hostname/],
@@ -237,7 +248,7 @@ describe('the set-up of a fleet', { concurrency: 3 }, () => {
     const [admin, other] = [new SetUpHost(t, 'a'), new SetUpHost(t, 'b')];
     const { token } = await admin.init({ notify: `${web.url}/hook` }, root);
     assert.deepEqual([Object.keys(filesOf(admin)), admin.services.size], [['join-token'], 0]);
-    await assertRefused(other, () => other.init({}, root), /from an init on another host/);
+    await assertRefused(other, () => other.init({}, root), /because init ran on another host/);
     const replacing = { notify: `${web.url}/health`, newToken: true };
     await assertRefused(other, () => other.init(replacing, root), /has other webhooks/);
     await other.join(token, other.pretence);

@@ -47,7 +47,7 @@ const troubles = {
     update(others);
   },
   'the balancer leaves a host out': (_, [first, ...others]) => {
-    const why = 'HAProxy at 10.0.0.1:8404 has db/db-1 in MAINT';
+    const why = 'HAProxy at 10.0.0.1:8404 shows db/db-1 in MAINT';
     first.inRotation = async () => ({ isGreen: false, why });
     update(others);
   },
@@ -105,7 +105,7 @@ async function told(t, happen): Promise<string[]> {
   );
 }
 
-test('each trouble names its hosts by name, in the words waiting, paused and stopped', async (t) => {
+test('each trouble names its hosts by name, in the words waiting, paused, halted, blocked and quarantined', async (t) => {
   const parts: string[] = [];
   for (const [name, happen] of Object.entries(troubles))
     await t.test(
@@ -114,6 +114,6 @@ test('each trouble names its hosts by name, in the words waiting, paused and sto
     );
   const text = parts.join('\n');
   if (process.env.UPDATE === '1') writeFileSync(file, text);
-  assert.doesNotMatch(text, /f00d|secret|breaker|quarantin|blocked|stands still|granted/i);
+  assert.doesNotMatch(text, /f00d|secret|breaker|stopped|stands still|granted/i);
   assert.equal(text, readFileSync(file, 'utf8'));
 });

@@ -29,10 +29,10 @@ describe('webhooks', () => {
     receiver.status = 404;
     const { exitCode, stderr } = await set();
     assert.deepEqual(
-      [exitCode, /has not accepted a trial message \(status 404\)/.test(stderr)],
+      [exitCode, /did not accept a test message \(status 404\)/.test(stderr)],
       [0, true],
     );
-    assert.match(await status(), /the webhook at http:\/\/127\.0\.0\.1:\d+ refuses its messages/);
+    assert.match(await status(), /the webhook at http:\/\/127\.0\.0\.1:\d+ is rejecting messages/);
     receiver.status = 200;
     for (const _ of ['tries it again', 'sends nothing']) assert.equal((await set()).stderr, '');
     assert.equal(receiver.texts.length, 2);

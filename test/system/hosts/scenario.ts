@@ -75,7 +75,7 @@ export function untilPatched(fleet: Fleet): Promise<void> {
 /** Waits until the kernel is stopped, and each host serves on the old kernel and asks for nothing. */
 export async function untilFallenBack(fleet: Fleet, kernel: string): Promise<void> {
   const isStopped = async (): Promise<boolean> =>
-    (await fleet.ask('status')).output.includes(`the kernel ${kernel} is installed, but stopped`);
+    (await fleet.ask('status')).output.includes(`kernel ${kernel} is installed but blocked`);
   await fleet.until(`${kernel} is stopped`, isStopped, longMs);
   const allRest = async (): Promise<boolean> => {
     // The store's host may be rebooting.

@@ -5,11 +5,12 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { hostname, release } from 'node:os';
 import { type TestContext, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { localAccess } from '../../../cli/src/reboots/set-up/local-access.ts';
 import { lockstep } from '../../support/command.ts';
 import { write } from '../../support/installed-package.ts';
 import { freePortRun } from '../../support/ports.ts';
-import { until } from '../../support/processes.ts';
+import { http, until } from '../../support/processes.ts';
 import { SetUpHost } from '../support/set-up-host.ts';
 import { codeOf } from './blocks.ts';
 import { assertShown, isShown, linesOf } from './output.ts';
@@ -50,24 +51,6 @@ test('the first page on reboots leads to a fleet, and shows what its commands pr
   const [, , status] = codeOf(setUp);
   const [ofInit, ofJoin, ofStatus] = codeOf(setUp, 'output');
 
-  const webhook = `http://${await startWeb(t)}`;
-  const balancer = [`http://${statistics}/`];
-  const created = await first.init({ notify: webhook, address: store, balancer });
-  const { token } = created;
-  assertShown(
-    linesOf(created).replace(token, 'TOKEN').replace(webhook, 'https://chat.example'),
-    ofInit,
-  );
-  await type('lockstep reboot groups set web --soak 1s');
-
-  const [, joined] = await Promise.all(
-    servers.map(({ host, service, agentPort }) => {
-      const options = ['--serves', `http://${service}/health`, '--agent-check', `${agentPort}`];
-      return host.join('-', [...host.pretence, ...options], token);
-    }),
-  );
-  assertShown(linesOf(joined), ofJoin);
-
   const [above, ofPage] = codeOf(setUp, 'text')[0].split('\n\n');
   const configuration = [
     `listen web\n  mode http\n  bind ${front}`,
@@ -79,6 +62,36 @@ test('the first page on reboots leads to a fleet, and shows what its commands pr
   const path = { PATH: `${process.env.PATH}:/usr/sbin` };
   const haproxy = new Running('exec haproxy -db -f haproxy.cfg', first.root, path);
   t.after(() => haproxy.stop('SIGKILL'));
+  const request = async () => (await http(front, '/')).status;
+  await until('HAProxy serves', async () => (await request()) === 200);
+  const statuses = new Set();
+  let isSetUp = false;
+  const load = (async () => {
+    for (; !isSetUp; await sleep(50)) statuses.add(await request().catch(String));
+  })();
+  t.after(() => {
+    isSetUp = true;
+  });
+
+  const webhook = `http://${await startWeb(t)}`;
+  const balancer = [`http://${statistics}/`];
+  const created = await first.init({ notify: webhook, address: store, balancer });
+  const { token } = created;
+  assertShown(
+    linesOf(created).replace(token, 'TOKEN').replace(webhook, 'https://chat.example'),
+    ofInit,
+  );
+  // Shorter than the default, but long enough for HAProxy's next agent check.
+  await type('lockstep reboot groups set web --soak 6s');
+
+  const [, joined] = await Promise.all(
+    servers.map(({ host, service, agentPort }) => {
+      const options = ['--serves', `http://${service}/health`, '--agent-check', `${agentPort}`];
+      return host.join('-', [...host.pretence, ...options], token);
+    }),
+  );
+  assertShown(linesOf(joined), ofJoin);
+
   const shows = async (line: string, shown: string): Promise<void> => {
     let printed = '';
     const matches = async () => {
@@ -88,6 +101,9 @@ test('the first page on reboots leads to a fleet, and shows what its commands pr
     await until(`"${line.trim()}" prints\n${shown}`, matches, { describe: () => printed });
   };
   await shows(status, ofStatus);
+  isSetUp = true;
+  await load;
+  assert.deepEqual([...statuses], [200]);
 
   const [ofOrder, ofRebooting] = codeOf(tryIt, 'output');
   assertShown(await type(codeOf(tryIt)[0]), ofOrder);

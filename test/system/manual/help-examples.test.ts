@@ -26,7 +26,7 @@ const longRunning: readonly (readonly [line: RegExp, startedOutput: RegExp])[] =
   [/^lockstep elect billing --listen/, /"leader":/],
   [/^lockstep reboot status --watch/, /the fleet: /],
   [/^lockstep reboot history --follow/, /"kind":"group set"/],
-  [/^lockstep reboot agent (?!.*--dry-run)/, /runs for .*the store has no users/s],
+  [/^lockstep reboot agent (?!.*--dry-run)/, /started on .*authentication is disabled/s],
 ];
 
 /** These would change the services, the store or the boot loader of the machine. Their tests give them a folder. */
@@ -150,9 +150,9 @@ describe('the examples of the help texts', () => {
     // No example starts the learner that `member promote` names.
     if (verb === 'member promote') return assert.match(stderr, /unknown member "d"/);
     // No example starts a second agent for the same host.
-    if (verb === 'reboot confirm') return assert.match(stderr, /no other machine asks to be/);
+    if (verb === 'reboot confirm') return assert.match(stderr, /no other machine claims to be/);
     // No example has written a token. The tests of the set-up run the command.
-    if (verb === 'reboot join') return assert.match(stderr, /neither a token, .* nor a file/);
+    if (verb === 'reboot join') return assert.match(stderr, /expected a join token .* or a file/);
     // The cluster is younger than the time of this example.
     if (verb === 'revert' && line.includes('--at')) {
       assert.match(stderr, /^lockstep: no matching keys existed at that time.*\n$/);
@@ -235,7 +235,7 @@ describe('the examples of the help texts', () => {
     assert.equal(await exit, '0', describe());
     // Ctrl-C may also interrupt the command that a watch runs. An agent warns of this cluster, which has no users and one host.
     const complaint =
-      /lockstep: (?!the store has no users|this host runs 3 of the 3 voters|shutting down|waiting for the command|the command failed .* signal SIGINT)/;
+      /lockstep: (?!authentication is disabled|this host runs 3 of the cluster's 3 voters|shutting down|waiting for the command|the command failed .* signal SIGINT)/;
     assert.doesNotMatch(output, complaint, describe());
   }
 });

@@ -30,7 +30,7 @@ async function startLongDrain(site) {
   await site.until('web-1 has a download', () => downloads.length > 0);
   site.hosts[0].needReboot();
   await site.until('web-1 is drained', async () => (await weightOf(site, 'web-1')) === 0);
-  await site.shows(/it waits for \d/);
+  await site.shows(/it is waiting for \d/);
   return { results };
 }
 
@@ -58,7 +58,9 @@ describe('agents behind HAProxy', {
       await site.reboot('now', 'web-1');
       await sleep(reactionMs);
       assert.deepEqual([(await stop()).length, rebootsOf(site)], [0, [0, 0]]);
-      await site.shows(/down +web-2 .*(has web\/web-2 in MAINT|has no server with the address)/);
+      await site.shows(
+        /down +web-2 .*(shows web\/web-2 in MAINT|lists no server matching the address)/,
+      );
     });
   }
 
@@ -73,7 +75,7 @@ describe('agents behind HAProxy', {
     await site.until('a host has failed, or all have rebooted', isOver);
     await sleep(10_000);
     assert.deepEqual([(await stop()).length, rebootsOf(site).sort()], [0, [0, 1]]);
-    await site.shows(/failed .*HAProxy at \S+ has web\/web-\d DOWN \(L7TOUT\)/);
+    await site.shows(/failed .*HAProxy at \S+ shows web\/web-\d DOWN \(L7TOUT\)/);
   });
 
   const callOff = {
@@ -133,7 +135,7 @@ describe('agents behind HAProxy', {
     const configure = (text) => `${text}\n  stats auth ann:secret`;
     const site = await startUp(t, { configure, login: 'ann:secret@' });
     site.balancer.reload((text) => text.replace('ann:secret', 'ann:other'));
-    await site.shows(/2 down.*cannot read http:\/\/ann:\*\*\*@.* it answers 401/s);
+    await site.shows(/2 down.*cannot read http:\/\/ann:\*\*\*@.* HTTP 401/s);
     const stop = site.load();
     for (const host of site.hosts) host.needReboot();
     await sleep(10_000);
@@ -158,7 +160,7 @@ describe('agents behind HAProxy', {
     const site = await startUp(t, { configure });
     await site.askBalancer('set server api/web-2 state maint');
     await site.reboot('now', 'web-1');
-    await site.shows(/down +web-2 .*has api\/web-2 in MAINT/);
+    await site.shows(/down +web-2 .*shows api\/web-2 in MAINT/);
     assert.deepEqual(rebootsOf(site), [0, 0]);
     await site.askBalancer('set server api/web-2 state ready');
     await site.until('web-1 reboots', () => rebootsOf(site)[0] === 1);
@@ -167,6 +169,9 @@ describe('agents behind HAProxy', {
   test('without the page, status says once that it cannot see the balancer', async (t) => {
     const site = await startUp(t, { behind: 'guesses' });
     const lines = (await site.reboot('status')).stdout.match(/.*cannot see.*/g);
-    assert.match(String(lines), /^[^,]*balancer, so .* groups set web --balancer \S+$/);
+    assert.match(
+      String(lines),
+      /^[^,]*load balancer's state, so .* groups set web --balancer \S+$/,
+    );
   });
 });

@@ -7,8 +7,8 @@ test('the fleet demo without limits reports failed requests and too many rebooti
   assert.equal(code, 1, stdout);
   const last = stdout.trimEnd().split('\n').at(-1) ?? '';
   assert.match(last, /^demo:fleet FAILED in \d+ s: [\d,]+ requests served, [1-9][\d,]* failed; /);
-  assert.match(last, /[1-9]\d* requests to web failed \(no host of web is ready\)/);
-  assert.match(last, /[23] hosts of web were down at once, the limit is 1/);
+  assert.match(last, /[1-9]\d* requests to web failed \(no host in web is ready\)/);
+  assert.match(last, /[23] hosts in web were down at the same time, but the limit is 1/);
   assert.deepEqual(survivors(stdout), []);
   assert.deepEqual(left, []);
 });

@@ -165,24 +165,24 @@ test('a node waits while another is not Ready or cordoned, and goes when that no
       withinMs,
       describe,
     });
-  await shows(/workers: 0 of 1 slots taken, 3 hosts/);
+  await shows(/workers: 0 of 1 slots in use, 3 hosts/);
 
   await setReady('n2', 'Unknown');
   first.needReboot();
-  await shows(/^ +n2 fails its checks$/m, 'n1');
-  await shows(/the node n2 is not Ready/, 'n2');
+  await shows(/^ +n2 is failing its checks$/m, 'n1');
+  await shows(/node n2 is not Ready/, 'n2');
   await kubectl('cordon', 'n3');
   await setReady('n2', 'True');
-  await shows(/^ +n3 fails its checks$/m, 'n1');
-  await shows(/the node n3 was cordoned by somebody else/, 'n3');
+  await shows(/^ +n3 is failing its checks$/m, 'n1');
+  await shows(/node n3 was cordoned by someone else/, 'n3');
   await third.stop();
-  await shows(/gives no sign of life/, 'n3');
+  await shows(/is not responding/, 'n3');
   assert.equal(first.hasRebooted(), false);
   assert.doesNotMatch(await reboot('history'), /granted|decommissioned/);
 
   await kubectl('delete', 'node', 'n3');
   await until('the first node reboots', first.hasRebooted, { withinMs, describe });
-  assert.match(await reboot('history'), /decommissioned {2}workers\/n3 .*the node n3 was deleted/);
+  assert.match(await reboot('history'), /decommissioned {2}workers\/n3 .*node n3 was deleted/);
   assert.equal(
     await kubectl('get', 'node', 'n1', '--output', 'jsonpath={.spec.unschedulable}'),
     'true',

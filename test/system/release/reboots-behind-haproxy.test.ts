@@ -75,13 +75,16 @@ describe('web servers behind HAProxy', {
       for (const host of hosts.slice(0, -1)) host.needReboot();
       const told = () => messages.find(({ kind }) => kind === 'stands still');
       await site.until('a person is told', told);
-      assert.match(told()?.text ?? '', /: web-5 (gives no sign|is not known to get).*, so web-1/);
+      assert.match(
+        told()?.text ?? '',
+        /: web-5 (is not responding|is not confirmed to be in rotation).*, so web-1/,
+      );
       assert.deepEqual(
         hosts.flatMap(({ reboots }) => reboots),
         [],
       );
       const { code, stdout } = await reboot('patched');
-      assert.deepEqual([code, /needs you/.test(stdout)], [5, true]);
+      assert.deepEqual([code, /needs attention/.test(stdout)], [5, true]);
       const wasCalledOff = messages.some(({ kind }) => kind === 'given back');
       assert.equal(wasCalledOff, when.includes('drain'));
     });

@@ -139,8 +139,8 @@ export class SetUpHost implements Machine {
       variables,
     });
     this.services.set(unit, started);
-    await started.said(/runs for|lockstep: /);
-    if (!started.stdout.includes('runs for')) {
+    await started.said(/started on|lockstep: /);
+    if (!started.stdout.includes('started on')) {
       await started.ended();
       throw new Error('the job has failed');
     }

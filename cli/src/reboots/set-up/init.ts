@@ -300,7 +300,7 @@ function fleetLines(plan: Plan, found: Found): string[] {
   return [
     ...(member === undefined
       ? []
-      : [`member   ${member.access.endpoints[0]}, with TLS and users, as ${memberUnit}`]),
+      : [`member   ${member.access.endpoints[0]}, with TLS and authentication, as ${memberUnit}`]),
     found.groups.includes(group)
       ? `group    ${group}, existing policy unchanged`
       : `group    ${group}: one host at a time; the first host tests each update for an hour`,
@@ -338,16 +338,16 @@ function answerOf(plan: Plan, found: Found, { token, text, written, ofPages }: O
       ...fleetLines(plan, found),
       ...listed('wrote:', written),
       '',
-      "Run this as root on each host, using its service's health check URL. Keep the token secret.",
-      `  echo ${text} | lockstep reboot join - --serves http://127.0.0.1:8080/health`,
-      '',
-      'Add these lines to HAProxy. For any other load balancer, pass --health-port to join instead.',
+      'HAProxy needs these lines. For any other load balancer, pass --health-port to join instead.',
       ...haproxyLines(agentCheckPort, pages),
       ...(pages.length === 0
         ? [
             `Then register the stats page: lockstep reboot groups set ${group} --balancer http://HAPROXY:8404/`,
           ]
         : []),
+      '',
+      "Run this as root on each host, using its service's health check URL. Keep the token secret.",
+      `  echo ${text} | lockstep reboot join - --serves http://127.0.0.1:8080/health`,
       '',
       'Finally, check that no host is down: lockstep reboot status',
     ],

@@ -36,7 +36,10 @@ export function retypedBy(now: Folder, wanted: Content): Retyped[] {
     if (was === is || ![...now.entries.values()].some(differs)) return [];
     const words = ['a flat list of strings', 'objects and numbers'];
     const [old, recent] = is ? words : words.reverse();
-    return row(folder, `without --nested, "lockstep files" will write ${recent} instead of ${old}`);
+    return row(
+      folder,
+      `without --nested, the "files" command will write ${recent} instead of ${old}`,
+    );
   });
   const orders = reordered(now.entries, wanted.entries);
   return [...types, ...orders.map((section) => row(section, 'key order changes')), ...forms];

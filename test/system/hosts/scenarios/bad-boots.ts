@@ -93,7 +93,7 @@ WantedBy=multi-user.target
     await fleet.order('now', guest.name);
     await untilRebooted(fleet, guest);
     await untilNamed(fleet, ['status', guest.name], 'endless.service');
-    assert.match(await fleet.order('status', guest.name), /check is red.*endless\.service/);
+    assert.match(await fleet.order('status', guest.name), /check is failing.*endless\.service/);
     assert.equal(await guest.run('systemctl is-active lockstep-reboot-agent'), 'active');
     assert.equal(await fleet.stateOf(guest), 'verifying');
 

@@ -36,7 +36,7 @@ function kernelsOf({ boots }: Guest): string[] {
 function untilLeftOut(fleet: Fleet, guest: Guest, update: string): Promise<void> {
   const isLeftOut = async (): Promise<boolean> => {
     const lines = (await fleet.ask('patched')).output.split('\n');
-    const texts = [guest.name, `the update to ${update} is stopped`];
+    const texts = [guest.name, `the update to ${update} is blocked`];
     return fleet.serves(guest) && lines.some((line) => texts.every((text) => line.includes(text)));
   };
   return fleet.until(`${guest.name} leaves out ${update}`, isLeftOut, longMs);
@@ -132,7 +132,7 @@ export const missingModule: Scenario = {
 
     fleet.liftRules();
     const printed = await fleet.during(guest.run('dpkg --remove lockstep'));
-    assert.match(printed, new RegExp(`${bad} has failed.*GRUB starts ${old}`));
+    assert.match(printed, new RegExp(`${bad} failed.*GRUB will boot ${old}`));
     await guest.run('systemctl reboot --no-block').catch(() => {});
     await fleet.until('the host has booted without Lockstep', () => guest.boots.length > 4);
     assert.deepEqual(kernelsOf(guest), [old, bad, old, old, old]);

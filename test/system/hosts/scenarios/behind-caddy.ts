@@ -9,6 +9,8 @@ import { assertUpdated, installUpdate, type Scenario, upgradeAgents } from '../s
 
 export const behindCaddy: Scenario = {
   name: 'behind-caddy',
+  whyUnavailable: () =>
+    isInstalled('caddy') ? undefined : 'behind-caddy requires Caddy; run: apt-get install caddy',
   title: 'two hosts behind Caddy get a new agent and an update',
   guests: 2,
   behind: 'Caddy',

@@ -131,18 +131,18 @@ export const powerCuts: Scenario = {
 
     await cutAtEachStep(guest);
     await setOptions(guest, `${serves} --trial-boot`);
-    await untilBoot(4, 'journalctl -b -u lockstep-reboot-agent | grep -q "runs for"');
+    await untilBoot(4, 'journalctl -b -u lockstep-reboot-agent | grep -q "started on"');
     await guest.run('grep -q \'default=".{saved_entry}"\' /boot/grub/grub.cfg');
 
     await cutAtEachStep(guest);
     await setOptions(guest, serves);
-    await untilBoot(7, 'journalctl -b -u lockstep-reboot-agent | grep -q "runs for"');
+    await untilBoot(7, 'journalctl -b -u lockstep-reboot-agent | grep -q "started on"');
     assert.equal(await guest.run(files), before);
 
     const cut = '/usr/local/bin/cut-power';
     await guest.write(cut, `#!/bin/sh\n${powerCut}\n`, '755');
     await setOptions(guest, `${serves} --trial-boot --install apt --reboot-command ${cut}`);
-    await untilBoot(7, 'journalctl -b -u lockstep-reboot-agent | grep -q "trial boots are on"');
+    await untilBoot(7, 'journalctl -b -u lockstep-reboot-agent | grep -q "trial boots enabled"');
     const once = `[ -e /var/cut ] || { touch /var/cut; sync; ${cut}; }`;
     await repository.offer(fleet, { name: 'site', version: '2', postinst: once });
     await untilBoot(8, 'dpkg-query --list site | grep -q "^ii  *site  *2"');
