@@ -339,10 +339,7 @@ describe('a member that does not support the cluster version', () => {
     assert.equal(cluster.leader, undefined);
     assert.deepEqual([...checks.failures], []);
     const problems = problemsOn(cluster.host('a'));
-    assert.match(
-      problems,
-      /lowest cluster version that its builds support, but that is 2 for c and 1 for a/,
-    );
+    assert.match(problems, /c would start at cluster version 2, but a at version 1/);
   });
 });
 

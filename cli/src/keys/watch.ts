@@ -172,7 +172,8 @@ interface WatchOperands {
 export function watchOperands(operands: readonly string[], line: readonly string[]): WatchOperands {
   const { operands: keys, command } = splitCommand(operands, line);
   const [key, rangeEnd, extra] = keys;
-  if (key === undefined) throw new UsageError("missing key; to watch all keys, use: '' --prefix");
+  if (key === undefined)
+    throw new UsageError("missing key; to watch all keys, run: lockstep watch '' --prefix");
   if (extra !== undefined) {
     throw new UsageError(
       `unexpected argument "${extra}": use --also for more keys, and put "--" before a command`,

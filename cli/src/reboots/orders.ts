@@ -79,8 +79,8 @@ lockstep reboot pause --all`,
     place: 'first',
     description:
       'For a group or the fleet, lifts the pause if there is one; otherwise, restarts halted ' +
-      'rollouts and resets their failure counts. For an OS version, lifts its pause and ' +
-      'unblocks it, which nothing else does. For a host, lifts its pause and quarantine and ' +
+      'rollouts and resets their failure counts. For an OS version, lifts the pause and ' +
+      'unblocks the version. For a host, lifts its pause and quarantine and ' +
       'cancels a reboot requested with "now". A paused host keeps a request made for its ' +
       'whole group.',
     options: targetOptions,
@@ -168,8 +168,8 @@ lockstep reboot release web-1 --reason 'its board is broken'`,
     usage: 'confirm <host>',
     summary: 'accept a rejected machine as the host',
     description:
-      'Accepts a machine whose agent was rejected. It may be a replacement, or the host ' +
-      'itself with a new motherboard or without its state directory; "status" describes it. ' +
+      'Accepts a machine whose agent was rejected. This happens when a host is replaced, ' +
+      'gets a new motherboard or loses its state directory; "status" shows the details. ' +
       'The host keeps its slot, queue position and any pause. From then on, the previous ' +
       'machine is treated as a clone.',
     options: {

@@ -60,7 +60,7 @@ test('describeFailure returns exit code 2 for a timeout, 3 for an unknown outcom
   assert.match(ambiguous.message, /read the key before you retry/);
   assert.deepEqual(describeFailure(new LockstepError('empty_key', 'no key'), at), {
     message:
-      "no key\n  a key must not be empty; to select all keys with get, del or watch, use: '' --prefix",
+      "no key\n  a key must not be empty; to select all keys, add --prefix, as in: lockstep get '' --prefix",
     exitCode: 1,
   });
   assert.deepEqual(describeFailure(new Error('other'), at), { message: 'other', exitCode: 1 });

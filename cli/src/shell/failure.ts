@@ -129,7 +129,8 @@ function nextStep({ name, code, compactRevision }: CodedError): string | undefin
 }
 
 const nextSteps: Readonly<Record<string, string>> = {
-  empty_key: "a key must not be empty; to select all keys with get, del or watch, use: '' --prefix",
+  empty_key:
+    "a key must not be empty; to select all keys, add --prefix, as in: lockstep get '' --prefix",
   answer_too_large: 'narrow the range, or page through it with --limit',
   request_too_large: 'use a shorter key, or split the value across several keys',
   key_not_found:

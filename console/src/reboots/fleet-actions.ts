@@ -203,7 +203,7 @@ function release(host: HostStatus): Action {
     ],
     risk:
       via === 'agent'
-        ? 'Do this only if the host cannot release the slot itself, which it does once its checks keep passing.'
+        ? 'A host releases its own slot once it is healthy. Do this only if it cannot.'
         : 'If the host is still down, the group may exceed its limit by one host.',
     needsReason: true,
     basis: [host.grant?.id, host.bootId],

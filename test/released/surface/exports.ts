@@ -39,13 +39,18 @@ function factsOf(
       [...counts].map((count) => `arguments ${path(member)} ${count}`),
     ),
   ];
-  return facts.filter((fact) => !mayChange.some((pattern) => pattern.test(fact)));
+  return facts.filter((fact) => isPromised(fact));
+}
+
+export function isPromised(fact: string): boolean {
+  return !mayChange.some((pattern) => pattern.test(fact));
 }
 
 const mayChange = [
   // etcd's flags are exported in several tables. A flag that gains an effect moves to another table.
   /^(member|word) @lockstep\/server\/etcd-flags .*-/,
-  // The explanations in these tables are prose.
+  // Help texts and explanations are for people, although their types are literals.
+  /^word \S+ (optionRule\.\w+\.must|(fleet|group)Rows\.\w+\.(help|remove|unset)) /,
   /^word @lockstep\/server\/internal\/etcd-flags etcd(Idle|Refused)Flags\./,
   // Placeholders in help texts: `unit:<name>`.
   /^word .*<.+>/,

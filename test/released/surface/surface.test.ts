@@ -4,6 +4,7 @@ import { shippedSources } from '../../lint/sources.ts';
 // The exports are read from the build.
 import '../../support/built-command.ts';
 import { isInnerName, readDeclarations } from './declarations.ts';
+import { isPromised } from './exports.ts';
 import { publicEntries } from './packages.ts';
 import { releasedSurface, subjects } from './surface.ts';
 
@@ -16,7 +17,9 @@ const kindOf = (fact: string): string => fact.slice(0, fact.indexOf(' '));
 for (const { name, kinds, list } of subjects) {
   test(`${name}: this version has everything that the latest release has`, async () => {
     const present = new Set(await list());
-    const missing = released.filter((fact) => kinds.includes(kindOf(fact)) && !present.has(fact));
+    const missing = released.filter(
+      (fact) => kinds.includes(kindOf(fact)) && isPromised(fact) && !present.has(fact),
+    );
     assert.ok(missing.length === 0, report(missing));
   });
 }

@@ -13,6 +13,16 @@ Sources are debian, suse, needs-restarting, rpm-ostree, file:/PATH and command:L
 with 0 if a reboot is needed and 1 if not. The default sources depend on the host.
 For check formats, see "lockstep reboot groups set". The group's checks must also pass. From the
 drain until the undrain or reboot, checks run with LOCKSTEP_DRAINED=1.
+
+Commands run in a shell with these environment variables:
+  LOCKSTEP_HOST, LOCKSTEP_GROUP, LOCKSTEP_GRANT  the host, its group and its slot
+  LOCKSTEP_REASON                                why a reboot is needed
+  LOCKSTEP_PHASE                                 drain, undrain or reboot
+The --install command gets only LOCKSTEP_PHASE. For "list", it must download the updates and print
+each one as NAME=VERSION. For "install", it must install them.
+If the drain command fails, the slot is released. An agent that was killed reruns the command it was
+running, so commands must be idempotent.
+
 --dry-run prints the source and check results, the group's policy, and whether the host would get a
 slot now. It does not request a slot or write to the store or the state directory.`,
   examples: `

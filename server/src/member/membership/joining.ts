@@ -100,7 +100,7 @@ export function refusedError(
   if (self.stage === 'restored') {
     return new ReplaceMemberError(
       `${titleOf(other)} is still running with data from before this restore. ` +
-        `Either stop it and restore it too, or keep its cluster. ${joinAdvice(self)}`,
+        `Either stop that member and restore it too, or abandon the restore and join its cluster. ${joinAdvice(self)}`,
     );
   }
   if (kind === 'wiped') return new ReplaceMemberError(sentence);

@@ -379,9 +379,8 @@ function isTooNew(one: Introduction, other: Introduction): boolean {
 function tooNew(one: Introduction, other: Introduction): string | undefined {
   if (other.clusterVersion > 0) return unsupportedVersion(one, other);
   return (
-    'a new cluster starts at the lowest cluster version that its builds ' +
-    `support, but that is ${one.versions.lowest} for ${one.name} and ` +
-    `${other.versions.lowest} for ${other.name}; start all members with the same build`
+    `cannot form a new cluster: ${one.name} would start at cluster version ${one.versions.lowest}, ` +
+    `but ${other.name} at version ${other.versions.lowest}; start all members with the same build`
   );
 }
 
@@ -392,8 +391,8 @@ function versionOf({ clusterVersion, versions }: Introduction): number {
 
 export function joinAdvice({ name, address }: Pick<Presence, 'name' | 'address'>): string {
   return (
-    `To join that cluster, run "lockstep member replace ${name}" against it (or "lockstep member ` +
-    `add ${name} --peer-address ${address}" if it has no such member), then restart this member`
+    `To join that cluster, run "lockstep member replace ${name}" there (or "lockstep member ` +
+    `add ${name} --peer-address ${address}" if ${name} is not a member yet), then restart this member`
   );
 }
 
