@@ -173,7 +173,7 @@ export function watchOperands(operands: readonly string[], line: readonly string
   const { operands: keys, command } = splitCommand(operands, line);
   const [key, rangeEnd, extra] = keys;
   if (key === undefined)
-    throw new UsageError("missing key; to watch all keys, run: lockstep watch '' --prefix");
+    throw new UsageError(`missing key; to watch all keys, run "lockstep watch '' --prefix"`);
   if (extra !== undefined) {
     throw new UsageError(
       `unexpected argument "${extra}": use --also for more keys, and put "--" before a command`,
