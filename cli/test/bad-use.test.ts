@@ -349,7 +349,7 @@ const invalidArguments: Readonly<Record<string, readonly BadUse[]>> = {
     ['--notify chat.example', /"chat\.example" is not a valid URL; expected something like https:/],
     [
       '--notify ftp://chat.example',
-      'a webhook URL must start with http: or https:, not ftp: (chat.example)',
+      'the webhook URL for chat.example must start with http:// or https://, not ftp://',
     ],
     ['--notify http://a.example/ --notify http://a.example', /the same webhook is specified twice/],
     ['--cert-file x', '--cert-file and --key-file must be used together'],

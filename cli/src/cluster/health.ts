@@ -78,7 +78,7 @@ export function healthVerb(path: string): Verb {
 }
 
 const unlistedSentence =
-  'this address does not belong to any started member (if the member was removed, drop it from your endpoints)';
+  'no member that has joined the cluster uses this address (if the member was removed, drop it from your endpoints)';
 
 /** A member is not healthy just because something answers at its address. */
 function withIdsChecked(probes: readonly Probe[], checked: CheckedCluster): Finding[] {

@@ -98,7 +98,10 @@ function streamTo(output: ProcessOutput, { isTTY, columns, rows }: OutputStream)
   const stream = new Writable({
     write(chunk, _, done) {
       output.write(chunk, ({ count, reason }) =>
-        warn(processIo, `${count} lines of output were lost: ${reason}`),
+        warn(
+          processIo,
+          `${count === 1 ? '1 line of output was' : `${count} lines of output were`} lost: ${reason}`,
+        ),
       );
       done();
     },

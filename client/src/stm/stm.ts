@@ -167,7 +167,7 @@ class Runs<Value> {
     const { txnOperationsMax } = limits;
     if (Math.max(success.length, dependencies.length) > txnOperationsMax) {
       throw invalid(
-        `this run depends on ${dependencies.length} keys and ranges and writes ${success.length} keys; ` +
+        `this run depends on ${dependencies.length} keys and ranges and writes ${success.length} ${success.length === 1 ? 'key' : 'keys'}; ` +
           `a transaction allows at most ${txnOperationsMax} of each`,
       );
     }

@@ -434,7 +434,7 @@ describe('the notifier', () => {
   test('throws with an example when a URL is invalid', () => {
     for (const [url, why] of [
       ['hooks.example', /"hooks\.example" is not a valid URL; expected something like https:/],
-      ['ftp://hooks.example/', /must start with http: or https:, not ftp:/],
+      ['ftp://hooks.example/', /must start with http:\/\/ or https:\/\/, not ftp:/],
       ['https://me:secret@hooks.example/', /must not contain a username or password/],
     ] as const) {
       assert.throws(() => new Notifier(member.client, { urls: [url] }), why);

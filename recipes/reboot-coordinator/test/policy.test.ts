@@ -32,7 +32,7 @@ test('held slots are kept when the limit is lowered, and no slot is granted unti
   const status = await fleet.status();
   assert.equal(status.groups[0]?.taken, 3);
   const waiting = status.hosts.find(({ state }) => state === 'waiting');
-  assert.match(waiting?.whyNot?.[0]?.message ?? '', /3 of 1 slots .* over its limit/);
+  assert.match(waiting?.whyNot?.[0]?.message ?? '', /3 slots in use, but its limit is 1/);
   // `fleet.monitor` fails the test if a new grant exceeds the lower limit.
   await fleet.until(({ hosts }) => hosts.every(({ state }) => state === 'done'));
   assert.equal(fleet.monitor.released.length, 5);

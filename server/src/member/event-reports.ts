@@ -69,9 +69,13 @@ export class EventReports {
   }
 
   proposedAgain(count: number): void {
-    this.#report('proposed_again', `resubmitting ${count} proposals after a leader change`, {
-      count,
-    });
+    this.#report(
+      'proposed_again',
+      `resubmitting ${count} ${count === 1 ? 'proposal' : 'proposals'} after a leader change`,
+      {
+        count,
+      },
+    );
   }
 
   /** Called on the leader. */

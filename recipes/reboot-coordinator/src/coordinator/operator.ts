@@ -418,8 +418,8 @@ async function removeGroup(
     if (group !== undefined && host !== undefined) {
       const { id, name: shown = id } = host.record;
       throw invalid(
-        `group ${name} still has ${group.hosts.size} ${group.hosts.size === 1 ? 'host' : 'hosts'}, such as ${shown}; restart their agents ` +
-          'with a different --group, or remove each one with: lockstep ' +
+        `group ${name} is not empty: it still includes ${shown}. For each host, restart its agent ` +
+          'with a different --group, or remove the host with: lockstep ' +
           `reboot decommission ${id}`,
       );
     }

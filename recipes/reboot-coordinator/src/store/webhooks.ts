@@ -74,7 +74,7 @@ export function webhookUrl(text: string): URL {
   }
   if (url.protocol !== 'http:' && url.protocol !== 'https:') {
     throw invalid(
-      `a webhook URL must start with http: or https:, not ${url.protocol} (${url.host})`,
+      `the webhook URL${url.host && ` for ${url.host}`} must start with http:// or https://, not ${url.protocol}//`,
     );
   }
   if (url.username !== '' || url.password !== '') {

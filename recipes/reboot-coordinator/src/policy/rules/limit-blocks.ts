@@ -78,7 +78,10 @@ function fullBlock(
   const slots = usage.slots(limit);
   if (taken < slots) return undefined;
   const share = 'percent' in limit ? ` (${showLimit(limit)})` : '';
-  const full = `${what} has ${taken} of ${slots} slots${share} in use${taken > slots ? ', which is over its limit' : ''}`;
+  const full =
+    taken > slots
+      ? `${what} has ${taken} slots in use, but its limit is ${slots}${share}`
+      : `${what} has ${taken} of ${slots} slots${share} in use`;
   const down = taken - usage.count('busy', ignored);
   if (down === 0) return { kind, message: full };
   const isLasting = down - usage.leaving(ignored) >= slots;
