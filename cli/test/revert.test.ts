@@ -77,7 +77,8 @@ for (const [given, advised] of [
     await run('put', 'shop/app/db/url', 'newer');
     const { exitCode, stderr } = await run('revert', `shop/${given}`, `--rev=${revision}`, '--yes');
     assert.equal(exitCode, 1);
-    const [, words = ''] = /violated.*to revert it as well: lockstep (.*?)$/ms.exec(stderr) ?? [];
+    const [, words = ''] =
+      /validation failed.*to revert it as well: lockstep (.*?)$/ms.exec(stderr) ?? [];
     assert.equal(words, `revert shop/${advised} --change ${revision + 1}-${revision + 3}`, stderr);
     await run(...words.split(' '), '--yes');
     assertPrints(await run('get', 'shop/', '--prefix'), 'shop/app/db/host\nold\n');

@@ -41,7 +41,7 @@ test('a client repeats the sentence of a member that refuses the connection', as
   });
   assert.match(
     await reasonAt(proxy),
-    /^the member rejected the connection: this path requires WebSocket/,
+    /^the member rejected the connection: this path requires a WebSocket connection/,
   );
 });
 

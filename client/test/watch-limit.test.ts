@@ -10,7 +10,7 @@ test('a watch or a cache beyond the limit of a connection ends with the refusal'
   const length = limits.watchesPerConnectionMax;
   const watches = Array.from({ length }, (_, at) => client.watch({ key: `user/${at}` }));
   await cluster.advanceUntil(Promise.all(watches.map((watch) => watch.ready())));
-  const refusal = { name: 'BusyError', message: /at most 10000 watches/ };
+  const refusal = { name: 'BusyError', message: /limited to 10000 watches/ };
   const first = client.watch({ key: 'config' })[Symbol.asyncIterator]().next();
   await cluster.advanceUntil(assert.rejects(first, refusal), 1_000);
   const cache = LiveCache.open(client, { prefix: 'app/' });

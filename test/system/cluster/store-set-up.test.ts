@@ -124,7 +124,7 @@ describe('the set-up of a store', { concurrency: 2 }, () => {
     appendFileSync(a.paths.member, 'log-level: info\n');
     await destroy(a);
     rmSync(a.paths.data, { recursive: true });
-    await assert.rejects(a.memberInit(a.address), /second store.*rejoin this one/s);
+    await assert.rejects(a.memberInit(a.address), /split brain.*rejoin this one/s);
     assert.match(await add(a, a), /3 voters and can tolerate/);
     assert.match(readFileSync(a.paths.member, 'utf8'), /^log-level: info$/m);
 

@@ -441,7 +441,7 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     const page = await suite.open(t, 'keys/move/old/');
     await inFolderMenu(page, 'Rename folder…');
     await page.getByLabel('New name').fill('move/new');
-    await page.getByText('Left out move/old/alive').waitFor();
+    await page.getByText('Skipped move/old/alive').waitFor();
     await confirm(page, 'Rename');
     assert.deepEqual(await suite.values('move/'), { 'new/a': '1', 'old/alive': 'x' });
     await page

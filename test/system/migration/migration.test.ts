@@ -184,7 +184,10 @@ describe('a migration', { skip }, () => {
       ]);
     const refused = await type('root:wrong');
     assert.equal(refused.code, 1);
-    assert.match(refused.stderr, /the source refuses: etcdserver: authentication failed/);
+    assert.match(
+      refused.stderr,
+      /the source rejected the request: etcdserver: authentication failed/,
+    );
     const done = await type('reader:theirs');
     assert.equal(done.code, 0);
     assert.equal(done.stderr, '');

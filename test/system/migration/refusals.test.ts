@@ -25,7 +25,7 @@ test('lockstep migrate names the side that denies permission, and the flag for i
   };
   assert.match(
     await type('--from'),
-    /the source refuses: .*user name is empty\n {2}.* with --etcd-user NAME:PASSWORD/,
+    /the source rejected the request: .*user name is empty\n {2}.* with --etcd-user NAME:PASSWORD/,
   );
   assert.match(
     await type('--to', '--etcd-user', 'app:wrong'),
@@ -33,7 +33,7 @@ test('lockstep migrate names the side that denies permission, and the flag for i
   );
   assert.match(
     await type('--to', '--user', 'app:secret'),
-    /the source refuses: .*denied\n {2}.* requires a user with read access to all keys .*: set --user/,
+    /the source rejected the request: .*denied\n {2}.* requires a user with read access to all keys .*: set --user/,
   );
   assert.match(
     await type('--from', '--user', 'app:secret'),
