@@ -2,7 +2,6 @@ import { type Client, InvalidError, LockstepError, pause } from '@lockstep/clien
 import { invalid, LinkedController } from '@lockstep/client/internal';
 import { FleetKeys } from '../policy/records/keys.ts';
 import { isHolding, type RegisteredHost, slotOf } from '../policy/records/phases.ts';
-import { failedTrial, rollbackOf } from '../policy/steps/blame.ts';
 import { leftDrained, undrained } from '../policy/steps/health.ts';
 import { refused } from '../policy/steps/refusals.ts';
 import { agentStopped, type HostFacts, registered } from '../policy/steps/registration.ts';
@@ -170,24 +169,19 @@ export class Agent {
       ...facts,
       hardware: hardwareOf(this.#machine, was),
     });
-    // An operator who has paused the host, or ordered its reboot, may have rebooted it by hand.
     const access = { store: this.#store, until: record.signal };
-    const isExpected =
-      (await isUnderRepair(facts.id, access)) || (await orderOf(facts.id, access)) !== undefined;
-    const failedKernel = await this.#settings.host.trialBoot?.failedKernel();
+    const { trialBoot } = this.#settings.host;
+    const context = {
+      isPaused: await isUnderRepair(facts.id, access),
+      isRequested: (await orderOf(facts.id, access)) !== undefined,
+      trialBoot: trialBoot && { failedKernel: await trialBoot.failedKernel() },
+    };
     try {
-      await record.put((was) => {
-        if (!withSlot && slotOf(was?.phase) !== undefined) return undefined;
-        const step = registered(was, all(was), this.#clock.now());
-        // An operator has taken the slot, so no verification will report the trial.
-        if (failedKernel && step.kind === 'unplanned reboot' && !isHolding(step.host.phase))
-          return { ...step, failure: failedTrial(facts.id, failedKernel, this.#clock.now()) };
-        // A crash during a trial ends in the kernel before, which the verification reports.
-        const isTrial = this.#settings.host.trialBoot !== undefined && isNewKernel(was);
-        if (isTrial) return { ...step, failure: undefined };
-        const rollback = was && rollbackOf(was, facts.version, this.#clock.now());
-        return { ...step, failure: rollback ?? (isExpected ? undefined : step.failure) };
-      });
+      await record.put((was) =>
+        !withSlot && slotOf(was?.phase) !== undefined
+          ? undefined
+          : registered(was, all(was), this.#clock.now(), context),
+      );
     } catch (error) {
       if (!(error instanceof InvalidError)) throw error;
       // A record that cannot be read refuses nobody. This throws for it, and the agent tries again.
@@ -320,11 +314,6 @@ function hardwareOf(
   const hasItsDisk =
     grant !== undefined && lastReboot?.grant === grant.id && lastReboot.bootId === grant.bootId;
   return hasItsDisk || hardwareAliases.includes(recorded) ? recorded : hardware;
-}
-
-function isNewKernel(host: RegisteredHost | undefined): boolean {
-  const slot = slotOf(host?.phase);
-  return slot !== undefined && slot.version !== host?.version;
 }
 
 function awaitsAnswer({ phase, health }: RegisteredHost, { session }: Identity): boolean {

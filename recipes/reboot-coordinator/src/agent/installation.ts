@@ -25,10 +25,10 @@ export async function install(own: Holder, context: AgentContext): Promise<void>
   if (result?.isDone !== true) {
     const reason = `the installation failed: ${result?.why || 'the agent no longer installs updates'}`;
     onEvent(reason);
-    const counts = result?.hasBegun === true && !(await isUnderRepair(own.id, context));
-    const blames = counts ? 'update' : 'nothing';
+    const blames = result?.hasBegun === true ? 'update' : 'nothing';
+    const isPaused = await isUnderRepair(own.id, context);
     await changeInSlot(grant, context, (now, at) =>
-      failed(now, { grant, at, reason, blames, isInService: false }),
+      failed(now, { grant, at, reason, blames, isPaused, isInService: false }),
     );
     return;
   }

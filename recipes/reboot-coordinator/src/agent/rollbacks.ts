@@ -1,6 +1,7 @@
 /** Only a package that a host still has counts as tried, and one that a person has downgraded is stopped. */
 import { packagesMax } from '../policy/records/packages.ts';
-import { recentPackages, rolledBack } from '../policy/steps/blame.ts';
+import { recentPackages } from '../policy/steps/blame.ts';
+import { rolledBack } from '../policy/steps/slots.ts';
 import type { AgentContext } from './context.ts';
 import type { Rollbacks } from './host.ts';
 import { holdBackStopped } from './stopped.ts';
@@ -30,7 +31,7 @@ async function write({ downgraded, removed }: Rollbacks, context: AgentContext):
   const blamed = downgraded.filter((one) => !stopped.includes(one)).slice(0, packagesMax);
   const gone = [...downgraded, ...removed];
   const written = await record.change((now) =>
-    rolledBack(now, { gone, blamed }, store.clock.now()),
+    rolledBack(now, { gone, downgraded: blamed }, store.clock.now()),
   );
   return written !== undefined;
 }

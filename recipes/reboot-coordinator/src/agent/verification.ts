@@ -214,15 +214,13 @@ export class Verification {
   async #fail(what: Omit<Failed, 'grant' | 'at'>): Promise<void> {
     if (this.#own.phase.kind === 'broken' && !what.isInService) return;
     this.#context.settings.onEvent(`failed: ${what.reason}`);
-    const isExcused =
-      what.blames === 'update' && (await isUnderRepair(this.#own.id, this.#context));
-    const blames = isExcused ? 'nothing' : what.blames;
+    const isPaused = await isUnderRepair(this.#own.id, this.#context);
     await this.#change((now, at) =>
       failed(what.isInService ? this.#proven(now) : now, {
         ...what,
         grant: this.#grant,
         at,
-        blames,
+        isPaused,
       }),
     );
   }

@@ -15,7 +15,7 @@ import { policyDefaults } from '../policy/records/settings.ts';
 import { decodeHolds, encodeStop, type Holds } from '../policy/records/stops.ts';
 import { encodeHost, orderedReason } from '../policy/records/stored-host.ts';
 import { readFailure, readOrder, readVersionHold } from '../policy/records/stored-records.ts';
-import { lostSlotFailure } from '../policy/steps/loss.ts';
+import { blame } from '../policy/steps/blame.ts';
 import { confirmed, machineToConfirm } from '../policy/steps/refusals.ts';
 import { forgiven, requested } from '../policy/steps/requests.ts';
 import { released } from '../policy/steps/slots.ts';
@@ -263,7 +263,7 @@ export class Orders {
       ({ host: known }) => {
         if (known === undefined) throw unknownHost(host);
         const at = clock.now();
-        const failure = isPaused ? undefined : lostSlotFailure(known, { at, isAlive });
+        const failure = blame(known, { kind: 'released', isAlive }, { at, isPaused });
         return { ...released(known, at, reason), failure };
       },
       { by: this.#by, ...call },

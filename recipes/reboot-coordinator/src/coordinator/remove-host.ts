@@ -3,7 +3,7 @@ import { invalid } from '@lockstep/client/internal';
 import { ifValid } from '../policy/fault.ts';
 import { decodeHost } from '../policy/records/stored-host.ts';
 import { readHostOf } from '../policy/records/stored-records.ts';
-import { removalFailure } from '../policy/steps/loss.ts';
+import { blame } from '../policy/steps/blame.ts';
 import { recordText } from '../store/fleet-feed.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 
@@ -38,9 +38,9 @@ export async function removeHost(
     const reason = [why, isPaused ? pause : ''].filter((text) => text !== '').join('; ');
     const at = clock.now();
     const isAlive = (await client.get(keys.alive(host), call)) !== undefined;
-    const failure = isPaused
-      ? undefined
-      : record && ifValid(() => removalFailure(decodeHost(record), { at, isAlive }));
+    const failure =
+      record &&
+      ifValid(() => blame(decodeHost(record), { kind: 'removed', isAlive }, { at, isPaused }));
     const pace = JSON.stringify({ releasedAt: at });
     const reply = await client.txn(
       {

@@ -1,94 +1,182 @@
-/** The failures of a host whose update has passed its checks: a crash, or a rollback. */
+/** Decides whether something that happened to a host is evidence against an update, and against which one. */
 import { kernelsAmong, packagesText, updateName } from '../records/packages.ts';
 import { isHolding, isPastReboot, type RegisteredHost, slotOf } from '../records/phases.ts';
 import { policyDefaults } from '../records/settings.ts';
 import { isOlder } from './green-time.ts';
-import { lacking } from './slots.ts';
 import type { Step } from './step.ts';
 
-interface Update {
-  readonly version?: string | undefined;
-  readonly packages?: readonly string[] | undefined;
+/** The host's agent has registered, possibly after a reboot. */
+export interface Started {
+  readonly kind: 'started';
+  readonly booted: string | undefined;
+  /** `requested`: an operator has requested a reboot, and may have done it by hand. */
+  readonly reboot: 'none' | 'planned' | 'requested' | 'unexplained';
+  /** Set if the host uses trial boots. */
+  readonly trialBoot?: { readonly failedKernel: string | undefined } | undefined;
 }
 
-/** Returns the update that the host tries, or for which it has rebooted in the last week. */
+export type HostEvent =
+  | Started
+  /** The host failed while holding its slot. `trial-failed`: a new kernel failed its trial boot. */
+  | { readonly kind: 'slot-failed' | 'trial-failed'; readonly reason: string }
+  /** The checks of a host without a slot have failed for too long. */
+  | { readonly kind: 'unhealthy'; readonly reason: string }
+  /** The host's slot was released by force, or the host was removed from the fleet. */
+  | { readonly kind: 'released' | 'removed'; readonly isAlive: boolean }
+  | { readonly kind: 'downgraded'; readonly packages: readonly string[] };
+
+export interface EventContext {
+  readonly at: number;
+  /** Whether an operator has paused the host, presumably to work on it. */
+  readonly isPaused?: boolean | undefined;
+}
+
+type Blame = Step['failure'];
+
+/** Returns the failure to record for an event, if any. */
+export function blame(
+  host: RegisteredHost,
+  event: HostEvent,
+  { at, isPaused = false }: EventContext,
+): Blame {
+  const failure = failureFor(host, event, at);
+  // Work on a host explains anything except a return to the previous version.
+  return isPaused && failure?.isFallback !== true ? undefined : failure;
+}
+
+function failureFor(host: RegisteredHost, event: HostEvent, at: number): Blame {
+  switch (event.kind) {
+    case 'started':
+      return afterStart(host, event, at);
+    case 'slot-failed':
+      return inSlot(host, event.reason, at);
+    case 'trial-failed': {
+      const failure = inSlot(host, event.reason, at, 'kernel');
+      return failure && { ...failure, isFallback: true };
+    }
+    case 'unhealthy':
+      return whileUnhealthy(host, event.reason, at);
+    case 'released':
+      return afterRelease(host, event.isAlive, at);
+    case 'removed':
+      return afterRelease(host, event.isAlive, at) ?? afterRemoval(host, event.isAlive, at);
+    case 'downgraded':
+      return afterDowngrade(host, event.packages, at);
+  }
+}
+
+/** Blames what the slot changed: a new kernel if one was booted, and the installed packages. */
+function inSlot(host: RegisteredHost, reason: string, at: number, only?: 'kernel'): Blame {
+  const { phase } = host;
+  if (!isHolding(phase) || phase.slot.wasRed === true) return undefined;
+  const { id, installed: packages, version: before } = phase.slot;
+  const booted = bootedVersion(host);
+  // A requested reboot into the same version brings no update that could be at fault.
+  const isUpdate = phase.request.origin === 'source' || booted !== before;
+  const failure = { id, at, reason, version: isUpdate ? booted : undefined };
+  if (only === 'kernel') return { ...failure, packages: kernelsAmong(packages) };
+  if (packages === undefined || packages.length === 0) return failure;
+  const version = booted && booted !== before ? booted : updateName(packages);
+  return { ...failure, packages, version };
+}
+
+/** Returns the version that the host has booted or tried to boot with its slot, if known. */
+function bootedVersion({ phase, version }: RegisteredHost): string | undefined {
+  // Failing on the previous kernel as well says nothing more about the new one.
+  if (!isHolding(phase) || phase.kind === 'fallingBack') return undefined;
+  if (isPastReboot(phase)) return phase.request.target ?? version;
+  return phase.kind === 'rebooting' ? phase.request.target : undefined;
+}
+
+function whileUnhealthy({ id, trying }: RegisteredHost, reason: string, at: number): Blame {
+  if (trying?.redSince === undefined) return undefined;
+  const { forMs: _, redSince, ...update } = trying;
+  return { id: `red-${redSince}-${id}`, at, reason, ...update };
+}
+
+function afterRelease(host: RegisteredHost, isAlive: boolean, at: number): Blame {
+  const { id, name = id, via, phase, health } = host;
+  // A host with a failure has already been counted.
+  if (via !== 'agent' || 'failure' in phase) return undefined;
+  const isRed = phase.kind === 'verifying' && health.kind === 'red' && health.cause === 'check';
+  if (isAlive && !isRed) return undefined;
+  const failure = inSlot(host, `${name} was written off before it recovered`, at);
+  return failure?.version === undefined ? undefined : failure;
+}
+
+/** Without this failure, the next host would become the canary for the same update. */
+function afterRemoval(host: RegisteredHost, isAlive: boolean, at: number): Blame {
+  const { id, name = id, trying, stoppedAt } = host;
+  if (trying === undefined) return undefined;
+  const { forMs: _, redSince, ...update } = trying;
+  if (redSince !== undefined)
+    return whileUnhealthy(
+      host,
+      `${name} left the fleet while unhealthy during its canary period`,
+      at,
+    );
+  // An agent that shut down gracefully was not killed by the update.
+  if (isAlive || stoppedAt !== undefined) return undefined;
+  const reason = `${name} stopped responding during its canary period and was removed`;
+  return { id: `silent-${at}-${id}`, at, reason, ...update };
+}
+
+function afterDowngrade({ id }: RegisteredHost, packages: readonly string[], at: number): Blame {
+  if (packages.length === 0) return undefined;
+  const reason = `it was rolled back from ${packagesText(packages)}`;
+  const version = updateName(packages);
+  return { id: `rollback-${at}-${id}`, at, reason, version, packages, isFallback: true };
+}
+
+function afterStart(host: RegisteredHost, event: Started, at: number): Blame {
+  const { id, version, phase, earlier = [] } = host;
+  const { booted, reboot, trialBoot } = event;
+  const slot = slotOf(phase);
+  const failedKernel = trialBoot?.failedKernel;
+  // An operator has released the slot, so no verification will report the failed trial.
+  if (failedKernel && slot === undefined && reboot !== 'none') {
+    const reason = `it failed to boot ${failedKernel}`;
+    return { id: `trial-${at}-${id}`, at, reason, version: failedKernel, isFallback: true };
+  }
+  // A crash during a trial ends in the previous kernel, which the verification reports.
+  if (trialBoot !== undefined && slot !== undefined && slot.version !== version) return undefined;
+  const update = recentUpdate(host, at);
+  if (update === undefined) return undefined;
+  // A host that has missed a third version fails its verification, which blames that one.
+  const target = phase.kind === 'rebooting' ? phase.request.target : undefined;
+  if (isOlder(host, booted, version) && [undefined, booted, version].includes(target)) {
+    const reason = `it was rolled back to ${booted}`;
+    const packages = kernelsAmong(update.packages);
+    return { id: `rollback-${at}-${id}`, at, reason, version, packages, isFallback: true };
+  }
+  // Whoever boots a new version has done so on purpose.
+  const isNew = booted !== version && !earlier.some((one) => one.version === booted);
+  if (reboot !== 'unexplained' || isNew) return undefined;
+  const reason = 'it rebooted without a slot after an update';
+  return { id: `crash-${at}-${id}`, at, reason, ...update, isCrash: true };
+}
+
+type Update = Pick<NonNullable<Blame>, 'version' | 'packages'>;
+
+/** Returns the update that the host is testing, or for which it has rebooted in the past week. */
 function recentUpdate(host: RegisteredHost, at: number): Update | undefined {
   const { version, phase, trying, updatedAt, installed } = host;
-  if (trying !== undefined) return { version: trying.version, packages: trying.packages };
+  if (trying !== undefined) {
+    const { forMs: _, redSince: __, ...update } = trying;
+    return update;
+  }
   if (isPastReboot(phase))
     return isRecent(phase.since, at) ? { version, packages: slotOf(phase)?.installed } : undefined;
   if (updatedAt === undefined || !isRecent(updatedAt, at)) return undefined;
   return { version, packages: installed?.at === updatedAt ? installed.packages : undefined };
 }
 
-function isRecent(since: number, at: number): boolean {
-  return at <= since + policyDefaults.failureAgeMs;
-}
-
-/**
- * Returns the failure of a host that has rebooted without a slot soon after an update. Nothing
- * tells a crash from a reboot by hand, except that a person who boots a new version has meant to.
- */
-export function crashOf(
-  host: RegisteredHost,
-  booted: string | undefined,
-  at: number,
-): Step['failure'] {
-  const { id, version, earlier = [] } = host;
-  const update = recentUpdate(host, at);
-  const isNew = booted !== version && !earlier.some((one) => one.version === booted);
-  if (update === undefined || isNew) return undefined;
-  const reason = 'it rebooted without a slot after an update';
-  return { id: `crash-${at}-${id}`, at, reason, ...update, isCrash: true };
-}
-
-/**
- * Returns the failure of a host that has booted an older version soon after an update. Otherwise
- * the next host would try the same version.
- */
-export function rollbackOf(
-  host: RegisteredHost,
-  booted: string | undefined,
-  at: number,
-): Step['failure'] {
-  const { id, version, phase } = host;
-  const update = recentUpdate(host, at);
-  if (update === undefined || !isOlder(host, booted, version)) return undefined;
-  // A host that has missed a third version fails its verification, which blames that one.
-  const target = phase.kind === 'rebooting' ? phase.request.target : undefined;
-  if (![undefined, booted, version].includes(target)) return undefined;
-  const reason = `it was rolled back to ${booted}`;
-  const packages = kernelsAmong(update.packages);
-  return { id: `rollback-${at}-${id}`, at, reason, version, packages, isFallback: true };
-}
-
-/** Returns the packages of the host's last installation, if that was in the last week. */
+/** Returns the packages of the host's last installation, if that was in the past week. */
 export function recentPackages(host: RegisteredHost | undefined, at: number): readonly string[] {
   const { installed } = host ?? {};
   return installed !== undefined && isRecent(installed.at, at) ? installed.packages : [];
 }
 
-interface TakenBack {
-  /** The packages that the host no longer has. */
-  readonly gone: readonly string[];
-  /** Those of them to stop. */
-  readonly blamed: readonly string[];
-}
-
-export function rolledBack(host: RegisteredHost, { gone, blamed }: TakenBack, at: number): Step {
-  const { id, installed: was } = host;
-  const installed = was && { ...was, packages: was.packages.filter((one) => !gone.includes(one)) };
-  const next = { ...(isHolding(host.phase) ? lacking(host, gone) : host), installed };
-  if (blamed.length === 0) return { host: next };
-  const reason = `it was rolled back from ${packagesText(blamed)}`;
-  const update = { version: updateName(blamed), packages: blamed };
-  return {
-    host: next,
-    failure: { id: `rollback-${at}-${id}`, at, reason, ...update, isFallback: true },
-  };
-}
-
-export function failedTrial(id: string, version: string, at: number): Step['failure'] {
-  const reason = `it failed to boot ${version}`;
-  return { id: `trial-${at}-${id}`, at, reason, version, isFallback: true };
+function isRecent(since: number, at: number): boolean {
+  return at <= since + policyDefaults.failureAgeMs;
 }

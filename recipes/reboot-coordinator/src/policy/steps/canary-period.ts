@@ -4,6 +4,7 @@
  */
 import { packagesMax, updateName } from '../records/packages.ts';
 import type { Holding, RegisteredHost } from '../records/phases.ts';
+import { blame } from './blame.ts';
 import { isOlder } from './green-time.ts';
 import type { Step } from './step.ts';
 
@@ -70,19 +71,8 @@ export function canaryChecked(host: RegisteredHost, check: CanaryCheck): Step | 
   if (redSince === undefined) return { host: withRedSince(host, at) };
   if (at < redSince + verifyWithinMs) return undefined;
   const reason = `its checks kept failing during its canary period: ${fault}`;
-  const failure = redCanaryFailure(host, reason, at);
+  const failure = blame(host, { kind: 'unhealthy', reason }, { at });
   return { host: { ...host, trying: undefined }, kind: 'failed', reason, failure };
-}
-
-/** Returns the failure of a host that is red in its canary time; undefined for any other host. */
-export function redCanaryFailure(
-  { id, trying }: Pick<RegisteredHost, 'id' | 'trying'>,
-  reason: string,
-  at: number,
-): Step['failure'] {
-  if (trying?.redSince === undefined) return undefined;
-  const { version, packages, redSince } = trying;
-  return { id: `red-${redSince}-${id}`, at, reason, version, packages };
 }
 
 /** Returns since when the host has been green with its last update. */

@@ -57,11 +57,9 @@ function stepOf(fleet: Fleet, host: FleetHost, now: number): Step {
   const waitsForBalancer = step === 'verifying' && host.alive !== undefined && isLeftOut(host);
   // A slow installation may still succeed. An agent that cannot read its records cannot finish.
   const isExcused =
-    fleet.unreadable.size > 0 ||
-    host.paused !== undefined ||
-    host.phase.kind === 'installing' ||
-    waitsForBalancer;
-  return overdue(late, step, { at: now, blames: isExcused ? 'nothing' : 'update' });
+    fleet.unreadable.size > 0 || host.phase.kind === 'installing' || waitsForBalancer;
+  const blames = isExcused ? 'nothing' : 'update';
+  return overdue(late, step, { at: now, blames, isPaused: host.paused !== undefined });
 }
 
 /** Returns a slot whose host has not begun in time. */

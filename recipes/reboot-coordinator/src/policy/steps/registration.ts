@@ -4,7 +4,7 @@ import { PolicyError } from '../fault.ts';
 import type { Labels } from '../records/labels.ts';
 import { isHolding, type RegisteredHost, slotOf } from '../records/phases.ts';
 import type { HostRecord, RefusedMachine } from '../records/records.ts';
-import { crashOf } from './blame.ts';
+import { blame, type EventContext, type Started } from './blame.ts';
 import { greenSince, withTimeLost, withVersion } from './green-time.ts';
 import type { Step } from './step.ts';
 
@@ -23,6 +23,12 @@ export interface HostFacts {
   readonly hardware?: string | undefined;
   /** When the host booted. Not stored. */
   readonly bootedAt?: number | undefined;
+}
+
+/** What an agent knows about the circumstances of its start. */
+export interface StartContext extends Pick<EventContext, 'isPaused'>, Pick<Started, 'trialBoot'> {
+  /** Whether an operator has requested a reboot of the host. */
+  readonly isRequested?: boolean | undefined;
 }
 
 /** systemd fills an empty /etc/machine-id from the file of D-Bus. */
@@ -47,6 +53,7 @@ export function registered(
   host: RegisteredHost | undefined,
   { bootedAt, ...facts }: HostFacts,
   at: number,
+  { isPaused, isRequested, trialBoot }: StartContext = {},
 ): Step {
   if (host === undefined) {
     const phase = { kind: 'idle', since: at, lastFailure: undefined } as const;
@@ -79,12 +86,16 @@ export function registered(
   const hasRebooted = host.bootId !== undefined && bootId !== host.bootId;
   // A second boot during the soak is none that the slot was granted for.
   const isPlanned = isHolding(host.phase) && !['granted', 'verifying'].includes(host.phase.kind);
-  if (!hasRebooted || isPlanned) return { host: withVersion(next, version, at) };
+  const unplanned = isRequested ? 'requested' : 'unexplained';
+  const reboot = hasRebooted ? (isPlanned ? 'planned' : unplanned) : 'none';
+  const event = { kind: 'started', booted: version, reboot, trialBoot } as const;
+  const failure = blame(host, event, { at, isPaused });
+  if (!hasRebooted || isPlanned) return { host: withVersion(next, version, at), failure };
   return {
     host: withVersion(withTimeLost(next, at), version, at),
     kind: 'unplanned reboot',
     reason: 'its boot ID changed',
-    failure: crashOf(host, version, at),
+    failure,
   };
 }
 

@@ -4,14 +4,12 @@
  */
 
 import { PolicyError } from '../fault.ts';
-import { kernelsAmong, updateName } from '../records/packages.ts';
 import {
   type Drain,
   drainOf,
   failureOf,
   type Holding,
   isHolding,
-  isPastReboot,
   type OverdueStep,
   type Phase,
   type RegisteredHost,
@@ -22,6 +20,7 @@ import {
 } from '../records/phases.ts';
 import type { Grant, Verdict } from '../records/records.ts';
 import { policyDefaults } from '../records/settings.ts';
+import { blame, type EventContext } from './blame.ts';
 import { type NewBoot, withCanaryPeriod } from './canary-period.ts';
 import { greenSince, withTimeKept, withTimeLost, withVersion } from './green-time.ts';
 import { unasked, withProof } from './health.ts';
@@ -163,6 +162,24 @@ export function lacking(host: RegisteredHost, packages: readonly string[]): Regi
   return { ...host, phase: { ...phase, slot: { ...phase.slot, installed } } };
 }
 
+/**
+ * Records that the host no longer has some of the packages that it installed.
+ * @param gone all of those packages.
+ * @param downgraded the ones to block.
+ */
+export function rolledBack(
+  host: RegisteredHost,
+  { gone, downgraded }: Record<'gone' | 'downgraded', readonly string[]>,
+  at: number,
+): Step {
+  const { installed: was } = host;
+  const installed = was && { ...was, packages: was.packages.filter((one) => !gone.includes(one)) };
+  return {
+    host: { ...(isHolding(host.phase) ? lacking(host, gone) : host), installed },
+    failure: blame(host, { kind: 'downgraded', packages: downgraded }, { at }),
+  };
+}
+
 /** Lets a host whose installation asks for a reboot drain again. */
 export function installed(host: RegisteredHost, grant: string, at: number): Step {
   const phase = held(host, grant, ['installing']);
@@ -223,9 +240,8 @@ export function finished(host: RegisteredHost, grant: string, at: number): Step 
   return { host: done, kind: 'done', releases: was.slot, endsOrder: host.via !== 'agent' };
 }
 
-export interface Failed {
+export interface Failed extends EventContext {
   readonly grant: string;
-  readonly at: number;
   readonly reason: string;
   /** Whether the host is in service despite the failure, for example after a rollback. Otherwise it keeps its slot. */
   readonly isInService: boolean;
@@ -239,7 +255,7 @@ export interface Failed {
 export function failed(host: RegisteredHost, what: Failed): Step {
   const was = held(host, what.grant);
   const { at, reason, isInService } = what;
-  const counted = countedFailure(host, was, what);
+  const counted = countedFailure(host, what);
   const failure = { at, reason, version: counted?.version };
   // An update is blamed once, so that a person can end its stop.
   const trying = counted === undefined ? host.trying : undefined;
@@ -268,11 +284,11 @@ export function fallingBack(host: RegisteredHost, what: Omit<Failed, 'isInServic
 export function overdue(
   host: RegisteredHost,
   step: OverdueStep,
-  { at, blames }: Pick<Failed, 'at' | 'blames'>,
+  { at, ...cause }: Pick<Failed, 'at' | 'blames' | 'isPaused'>,
 ): Step {
   const was = holding(host);
   const reason = `timed out: ${step} since ${new Date(was.since).toISOString()}`;
-  const counted = countedFailure(host, was, { at, reason, blames });
+  const counted = countedFailure(host, { at, reason, ...cause });
   const failure = { at, reason, version: counted?.version };
   return {
     host: { ...host, phase: moved(was, { kind: 'overdue', step, failure }, at) },
@@ -282,33 +298,16 @@ export function overdue(
   };
 }
 
-/** Returns the failure that counts, with what it blames: a new kernel if one was booted, and the installed packages. */
-export function countedFailure(
+function countedFailure(
   host: RegisteredHost,
-  phase: Holding,
-  { at, reason, blames }: Pick<Failed, 'at' | 'reason' | 'blames'>,
+  { reason, blames, ...context }: Pick<Failed, 'at' | 'reason' | 'blames' | 'isPaused'>,
 ): Step['failure'] {
-  const { id, wasRed, installed: packages, version: before } = phase.slot;
-  if (blames === 'nothing' || wasRed === true) return undefined;
-  // A host that fails on the kernel before, too, tells nothing more about the new one.
-  const booted = phase.kind === 'fallingBack' ? undefined : bootedVersion(host, phase);
-  // An ordered reboot into the same version brings no update that could be at fault.
-  const isUpdate = phase.request.origin === 'source' || booted !== before;
-  const failure = { id, at, reason, version: isUpdate ? booted : undefined };
-  if (blames === 'kernel')
-    return { ...failure, packages: kernelsAmong(packages), isFallback: true };
-  if (packages === undefined || packages.length === 0) return failure;
-  return {
-    ...failure,
-    packages,
-    version: booted && booted !== before ? booted : updateName(packages),
-  };
-}
-
-/** Returns the version that the host has booted or tried to boot with this slot, if it is known. */
-function bootedVersion(host: RegisteredHost, phase: Holding): string | undefined {
-  if (isPastReboot(phase)) return phase.request.target ?? host.version;
-  return phase.kind === 'rebooting' ? phase.request.target : undefined;
+  if (blames === 'nothing') return undefined;
+  return blame(
+    host,
+    { kind: blames === 'kernel' ? 'trial-failed' : 'slot-failed', reason },
+    context,
+  );
 }
 
 /** Releases the slot by order of an operator. */
