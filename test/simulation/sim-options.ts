@@ -11,6 +11,7 @@ export const worldNames = [
   'application',
   'months',
   'updates',
+  'liveness',
   'disks',
   'slips',
   'gateway',

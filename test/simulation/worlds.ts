@@ -11,6 +11,7 @@ import { contendInService } from '../../recipes/locks/test/support/lock-service.
 import { badDays } from '../../recipes/reboot-coordinator/test/support/application/bad-days.ts';
 import { storm } from '../../recipes/reboot-coordinator/test/support/fleet-storm.ts';
 import { months } from '../../recipes/reboot-coordinator/test/support/months/months.ts';
+import { liveness } from '../../recipes/reboot-coordinator/test/support/updates/liveness.ts';
 import { rollouts } from '../../recipes/reboot-coordinator/test/support/updates/rollouts.ts';
 import { updates } from '../../recipes/reboot-coordinator/test/support/updates/updates.ts';
 import { Random } from '../../server/src/core/base/random.ts';
@@ -73,6 +74,11 @@ export const worlds: Readonly<Record<WorldName, (seed: number) => Promise<WorldR
   updates: async (seed) => {
     const story = seed % 10 === 0 ? updates : rollouts;
     const { violations, reached } = await story(seed, new Random(seed));
+    if (violations.length > 0) throw new Error(violations.join('\n'));
+    return reached;
+  },
+  liveness: async (seed) => {
+    const { violations, reached } = await liveness(seed, new Random(seed));
     if (violations.length > 0) throw new Error(violations.join('\n'));
     return reached;
   },

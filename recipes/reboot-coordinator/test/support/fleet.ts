@@ -84,6 +84,8 @@ export class Machine implements Host, ObservedMachine {
   #red: string | undefined;
   #isGone = false;
   #isDrained = false;
+  #isStopping = false;
+  #wasStoppedCleanly = false;
   changedAt = 0;
   outSince: number | undefined;
 
@@ -140,6 +142,7 @@ export class Machine implements Host, ObservedMachine {
   startAgent(): void {
     this.#changed();
     this.agentEnd = undefined;
+    this.#isStopping = false;
     const version = this.agentVersion ?? this.#fleet.nextVersion();
     const own = cuttableClient(this.#fleet.cluster, undefined, version, { clock: this.clock });
     const over = new AbortController();
@@ -183,6 +186,7 @@ export class Machine implements Host, ObservedMachine {
 
   /** Stops the agent in order, like SIGTERM. */
   stopAgent(): void {
+    this.#isStopping = true;
     this.#process?.over.abort();
     this.#process = undefined;
   }
@@ -274,7 +278,13 @@ export class Machine implements Host, ObservedMachine {
 
   async machine(): Promise<MachineFacts> {
     const hardware = this.habits.hasHardwareId ? this.hardware : undefined;
-    return { hardware, uptimeMs: this.#uptimeMs, isDrained: this.#isDrained };
+    const wasStoppedCleanly = this.#wasStoppedCleanly;
+    return { hardware, uptimeMs: this.#uptimeMs, isDrained: this.#isDrained, wasStoppedCleanly };
+  }
+
+  /** A killed agent still runs its cleanup here, but must not leave a trace. */
+  async recordCleanStop(isStopped: boolean): Promise<void> {
+    this.#wasStoppedCleanly = isStopped && this.#isStopping;
   }
 
   get #uptimeMs(): number | undefined {

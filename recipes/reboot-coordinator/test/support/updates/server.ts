@@ -76,6 +76,10 @@ export class Server {
   isDrained = false;
   /** Whether the service is down for a reason other than an update. */
   isDisturbed = false;
+  /** Whether an operator has taken the host out of the load balancer's rotation. */
+  isInMaintenance = false;
+  /** The version of libc that the running processes use. It changes only with a reboot. */
+  #loadedLibc: string | undefined;
   #stopped: Stopped = { versions: [], packages: [] };
   /** The update that has used up the memory in this boot. */
   #leaked: string | undefined;
@@ -95,6 +99,8 @@ export class Server {
       trialBoot: setUp.hasTrials ? this.#trialBoot : undefined,
       target: async () => this.nextKernel,
       needsReboot: async () => this.#need(),
+      inRotation: async () =>
+        this.isInMaintenance ? { isGreen: false, isHeld: true, why: 'MAINT' } : { isGreen: true },
       holdBack: (stopped: Stopped) => {
         this.#stopped = stopped;
       },
@@ -123,7 +129,9 @@ export class Server {
 
   /** The running kernel and the other packages. */
   get updates(): string[] {
-    return [this.machine.running, ...this.packages.filter((one) => updateOf(one) === one)];
+    const others = this.packages.filter((one) => !/^(linux|libc)=/.test(one));
+    const libc = this.#loadedLibc === undefined ? [] : [`libc=${this.#loadedLibc}`];
+    return [this.machine.running, ...others, ...libc];
   }
 
   /** Whether the service passes its check. */
@@ -137,7 +145,7 @@ export class Server {
   }
 
   get serves(): boolean {
-    return this.isReachable && this.works && !this.isDrained;
+    return this.isReachable && this.works && !this.isDrained && !this.isInMaintenance;
   }
 
   get isInstalling(): boolean {
@@ -182,7 +190,11 @@ export class Server {
     const target = this.nextKernel;
     if (isNewer(target, this.machine.running))
       return { needed: 'yes', reason: `${target} is installed`, target };
-    return { needed: 'no', outdated: this.#newKernel && `${this.#newKernel} is stopped` };
+    if (this.installed.get('libc') !== this.#loadedLibc)
+      return { needed: 'yes', reason: 'libc was replaced', target };
+    const kernel = this.#newKernel;
+    if (kernel === undefined) return { needed: 'no' };
+    return { needed: 'no', outdated: `${kernel} is stopped`, skipped: [kernel] };
   }
 
   readonly #installer: Installer = {
@@ -193,6 +205,7 @@ export class Server {
         .filter((one) => !this.#stopped.packages.includes(one)),
     }),
     isRunning: async () => this.isInstalling,
+    installedAmong: async (packages) => packages.filter((one) => this.packages.includes(one)),
     install: async (facts, signal) => {
       const isDone = this.#job?.grant === facts.grant && this.#job.result !== undefined;
       if (!isDone && !this.isInstalling) this.#startJob(facts);
@@ -291,6 +304,7 @@ export class Server {
     const kept = this.setUp.hasTrials ? this.loader.kept : this.machine.habits.installed;
     const { next = kept } = this.loader;
     this.#leaked = undefined;
+    this.#loadedLibc = this.installed.get('libc');
     for (const update of [next, ...this.updates.slice(1)]) this.#start(update);
     delete this.loader.next;
     this.machine.habits.downMs = 10_000;

@@ -1,0 +1,93 @@
+import { type Server, updateOf } from './server.ts';
+import { Site } from './site.ts';
+
+export const rules = {
+  arrives: 'a good update reaches every host in time, without a command',
+  tested: 'hosts follow a canary only after it has served with the update for the canary period',
+  quiet: 'a healthy, patched fleet has no alert',
+  noFalseAlarm: 'good updates and routine work raise no alarm',
+} as const;
+
+/** Agents sample their checks, so they notice maintenance a little late. */
+const toleranceMs = 5 * 60_000;
+
+/** Checks the rules above. It sees the machines, the clock and the alerts, but no record. */
+export class LivenessJudge extends Site {
+  /** Set if the hosts of other groups follow this one. Otherwise each group is its own canary. */
+  canaryGroup: string | undefined;
+  periodMs = 0;
+  /** The deadline of each package's newest good version, as `name=version`. */
+  readonly #deadlines = new Map<string, number>();
+  /** How long each server has served with each update. Removed servers still count. */
+  readonly #servedMs = new Map<string, Map<Server, number>>();
+  #sampledAt: number | undefined;
+
+  get now(): number {
+    return this.fleet.cluster.clock.wall();
+  }
+
+  /** Whether a good update has yet to reach some host. */
+  get isPending(): boolean {
+    return [...this.#deadlines.keys()].some((update) => this.#lacking(update).length > 0);
+  }
+
+  /** Expects an update on all hosts within this time, in place of the package's earlier versions. */
+  expect(name: string, version: string, withinMs: number): void {
+    this.forget(name);
+    this.#deadlines.set(`${name}=${version}`, this.now + withinMs);
+  }
+
+  forget(name: string): void {
+    for (const update of this.#deadlines.keys())
+      if (update.startsWith(`${name}=`)) this.#deadlines.delete(update);
+  }
+
+  /** Gives all updates at least this much more time, for example because a new host needs them all. */
+  extend(ms: number): void {
+    for (const [update, deadline] of this.#deadlines)
+      this.#deadlines.set(update, Math.max(deadline, this.now) + ms);
+  }
+
+  /** Call this whenever time has passed. */
+  sample(): void {
+    const elapsedMs = this.now - (this.#sampledAt ?? this.now);
+    this.#sampledAt = this.now;
+    for (const server of this.servers.filter(({ serves }) => serves)) {
+      for (const update of server.updates) {
+        const byServer = this.#servedMs.get(update) ?? new Map<Server, number>();
+        this.#servedMs.set(update, byServer.set(server, (byServer.get(server) ?? 0) + elapsedMs));
+      }
+    }
+  }
+
+  checkDeadlines(): void {
+    for (const [update, deadline] of this.#deadlines) {
+      const lacking = this.#lacking(update);
+      if (lacking.length > 0 && this.now > deadline)
+        this.breaks('arrives', `${update} has not reached ${lacking}`);
+    }
+  }
+
+  override disrupts(server: Server, packages: readonly string[] | undefined): void {
+    super.disrupts(server, packages);
+    const { id, group, nextKernel, machine } = server;
+    if (group === this.canaryGroup) return;
+    const kernels = nextKernel === machine.running ? [] : [nextKernel];
+    for (const update of packages?.map(updateOf) ?? kernels) {
+      const isFirst = !this.servers.some((one) => one.updates.includes(update));
+      const servedMs = Math.max(0, ...(this.#servedMs.get(update)?.values() ?? []));
+      if (!isFirst && servedMs < this.periodMs - toleranceMs)
+        this.breaks('tested', `${id} gets ${update}, which has served for ${servedMs} ms`);
+    }
+  }
+
+  breaks(rule: keyof typeof rules, how: string): void {
+    this.violate(`${rules[rule]}: ${how}`);
+  }
+
+  #lacking(update: string): string[] {
+    return this.servers
+      .filter(({ updates, serves }) => !serves || !updates.includes(updateOf(update)))
+      .map(({ id }) => id);
+  }
+}
