@@ -450,7 +450,7 @@ test('a package that the canary no longer has goes to one more host alone', asyn
   await fleet.inState('a', 'done');
   const others = [b, c].map((machine) => offer(machine, ['nginx=2']));
   takeBack(a, { removed: ['nginx=2'] });
-  await fleet.pass(canaryForMs + 3 * minuteMs);
+  await fleet.pass(canaryForMs);
   assert.deepEqual(
     [others.flatMap(({ pending }) => pending), await stopsOf(fleet)],
     [['nginx=2'], []],

@@ -53,10 +53,13 @@ test('a host waits for the canary only if it has a package that the canary has n
   await fleet.pass(8 * minuteMs);
   assert.equal(await whyNot(site, 'web-2'), 'web-1 is still in its canary period');
   await fleet.inState('web-2', 'done');
-  // web-2 has only just installed, but web-1 has tried nothing of this.
+  // web-2 has only just installed, but nothing that still needs testing.
   first.offered.set('curl', '3');
-  await fleet.pass(5 * minuteMs);
-  assert.equal(await whyNot(site, 'web-1'), 'web-2 is still in its canary period');
+  await fleet.pass(3 * minuteMs);
+  second.offered.set('curl', '3');
+  await fleet.pass(2 * minuteMs);
+  assert.equal(first.installed.get('curl'), '3');
+  assert.equal(await whyNot(site, 'web-2'), 'web-1 is still in its canary period');
 });
 
 test('a stop holds back its packages in other groups, also where an installer cannot leave them out', async (t) => {

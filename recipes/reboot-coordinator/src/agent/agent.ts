@@ -46,6 +46,7 @@ export class Agent {
   #isPollDue = false;
   #member: string | undefined;
   #isRunning = false;
+  #hasRegistered = false;
   #lastEvent = '';
 
   /** @throws InvalidError when an option is invalid. */
@@ -69,6 +70,15 @@ export class Agent {
     const finished = new LinkedController(signal);
     const syncing = this.#clock.keep(finished.signal);
     const instance = `${this.#clock.now()}-${Math.floor(this.#client.clock.random() * 1e9)}`;
+    let recordedStop: Promise<void> | undefined;
+    // Until the host has registered, the record of the previous run must stay as it is.
+    const recordStop = (): void => {
+      if (signal.aborted && this.#hasRegistered)
+        recordedStop = this.#settings.host
+          .recordCleanStop(true)
+          .catch((error) => this.#report(String(error)));
+    };
+    finished.signal.addEventListener('abort', recordStop, { once: true });
     try {
       while (!signal.aborted) {
         try {
@@ -85,6 +95,7 @@ export class Agent {
       }
     } finally {
       finished.abort();
+      await recordedStop;
       await syncing;
       this.#isRunning = false;
     }
@@ -111,6 +122,8 @@ export class Agent {
     try {
       this.#healthMonitor.newSession();
       await this.#register(record, { ...this.#facts({ bootId, version }), bootedAt });
+      this.#hasRegistered = true;
+      if (this.#machine.wasStoppedCleanly === true) await host.recordCleanStop(false);
       if (this.#machine.isDrained === true) await record.change(leftDrained);
       const own = record.latest ?? (await record.read());
       await endFulfilledOrder(own, bootedAt, { store: this.#store, until });
@@ -174,6 +187,7 @@ export class Agent {
     const context = {
       isPaused: await isUnderRepair(facts.id, access),
       isRequested: (await orderOf(facts.id, access)) !== undefined,
+      wasStoppedCleanly: this.#machine.wasStoppedCleanly,
       trialBoot: trialBoot && { failedKernel: await trialBoot.failedKernel() },
     };
     try {

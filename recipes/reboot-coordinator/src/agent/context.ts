@@ -9,7 +9,7 @@ import { type GroupPolicy, policyDefaults } from '../policy/records/settings.ts'
 import type { NewBoot } from '../policy/steps/canary-period.ts';
 import type { Step } from '../policy/steps/step.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
-import type { Abilities, HookFacts } from './host.ts';
+import type { Abilities, HookFacts, Rotation } from './host.ts';
 import type { Identity } from './identity.ts';
 import type { AgentSettings } from './options.ts';
 import type { OwnRecord } from './own-record.ts';
@@ -73,13 +73,14 @@ export interface Examination {
 export async function examine(
   { checks, services = [], isDecisive }: Examination,
   { settings: { host }, until }: AgentContext,
-): Promise<Red | undefined> {
+): Promise<(Red & Pick<Rotation, 'isHeld'>) | undefined> {
   const ofChecks = await host.check(checks, until);
   const checked = ofChecks.isGreen ? await host.checkServices(services, until) : ofChecks;
   if (!checked.isGreen) return { cause: 'check', why: checked.why };
   const rotation = await host.inRotation(until, isDecisive);
   if (rotation.isGreen) return undefined;
-  return { cause: rotation.isReturning === true ? 'returning' : 'balancer', why: rotation.why };
+  const { isReturning, isHeld, why } = rotation;
+  return { cause: isReturning === true ? 'returning' : 'balancer', why, isHeld };
 }
 
 export function factsOf({ id, group, phase }: RegisteredHost): HookFacts {

@@ -18,7 +18,7 @@ import { pendingUpdates } from './installation.ts';
 import { orderOf, whyNotOrdered } from './order.ts';
 import { noteDoubt, obstacleFor } from './request-updates.ts';
 import { awaitEmptyBackend, awaitSpares, backendsOf, doubtText, findSpares } from './spares.ts';
-import { holdBackStopped, wouldBootStopped } from './stopped.ts';
+import { holdBackStopped, versionPermitted, wouldBootStopped } from './stopped.ts';
 
 /** Enough for the election of a coordinator, its conditions, and the answers of other hosts. */
 const verdictMsMax = 2 * 60_000;
@@ -167,10 +167,11 @@ async function hasRedCheck(own: Holder, context: AgentContext): Promise<boolean>
  * Writes that the host installs or reboots now. Returns false if the host, its group or the fleet
  * was paused or stopped since the verdict. Rejects if the store is unreachable.
  */
-function takePermission(own: Holder, context: AgentContext): Promise<boolean> {
+async function takePermission(own: Holder, context: AgentContext): Promise<boolean> {
   const { keys } = context.store;
   const { request, slot } = own.phase;
-  const stops = keys.stops(own.group, own.id, request.target).map((key) => compare.missing(key));
+  const stops = keys.stops(own.group, own.id).map((key) => compare.missing(key));
+  if (request.target !== undefined) stops.push(await versionPermitted(request.target, context));
   const order = request.origin === 'order' ? [compare.exists(keys.now(own.id))] : [];
   const next = request.packages === undefined ? rebooting : installing;
   return advance(own, context, (host, at) => next(host, slot.id, at), [...stops, ...order]);

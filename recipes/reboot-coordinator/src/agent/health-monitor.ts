@@ -1,9 +1,16 @@
 import { isAsked } from '../policy/fleet-host.ts';
-import { isHolding, type Red, type RegisteredHost } from '../policy/records/phases.ts';
+import { isHolding, type Red, type RegisteredHost, redOf } from '../policy/records/phases.ts';
 import { type GroupPolicy, policyDefaults } from '../policy/records/settings.ts';
 import { canaryChecked } from '../policy/steps/canary-period.ts';
 import { fit } from '../policy/steps/health.ts';
-import { type AgentContext, checksOf, examine, isUnderRepair, keepKernel } from './context.ts';
+import {
+  type AgentContext,
+  checksOf,
+  type Examination,
+  examine,
+  isUnderRepair,
+  keepKernel,
+} from './context.ts';
 
 /** A single red check may be a restart of a service. */
 const redMin = 2;
@@ -23,6 +30,8 @@ const stillDrained: Red = {
  */
 export class HealthMonitor {
   #red = 0;
+  /** Whether the last run found a failure that maintenance does not explain. */
+  #isFailing = false;
   #greenSince: number | undefined;
   /** When the checks of the proven host were last green, also in an earlier session. */
   #provenAt = Number.NEGATIVE_INFINITY;
@@ -47,17 +56,17 @@ export class HealthMonitor {
     const [checks, isDecisive] = [checksOf(policy, own.id), isAsked(health, session)];
     const found = own.isDrained
       ? stillDrained
-      : await examine({ checks, services, isDecisive }, context);
+      : await this.#examine(own, { checks, services, isDecisive }, context);
     if (until.aborted) return steadyMs;
     if ((trying ?? services) !== undefined)
-      await followCanaryTime(own, own.isDrained ? undefined : found, context);
+      await followCanaryPeriod(own, own.isDrained ? undefined : found, context);
     const now = store.client.clock.now();
     this.#red = found === undefined ? 0 : this.#red + 1;
     this.#greenSince = found === undefined ? (this.#greenSince ?? now) : undefined;
     if (found !== undefined) {
       if (health.kind === 'red')
         return isDecisive || isNews(found, health) ? write(found, context) : steadyMs;
-      if (this.#red < redMin) return checkEveryMs;
+      if (this.#red < redMin && !('isHeld' in found && found.isHeld)) return checkEveryMs;
       const what =
         found.cause === 'check' ? 'a check is failing' : 'load balancer traffic is not confirmed';
       onEvent(`${what}, so the host counts as down: ${found.why}`);
@@ -78,6 +87,22 @@ export class HealthMonitor {
     );
     return write(undefined, context, (this.#greenSince ?? now) <= this.#provenAt + gapMsMax);
   }
+
+  /** A service may restart while an operator has taken its host out of rotation, unless it was already failing. */
+  async #examine(
+    { health }: RegisteredHost,
+    examination: Examination,
+    context: AgentContext,
+  ): ReturnType<typeof examine> {
+    let found = await examine(examination, context);
+    if (found?.cause === 'check' && !this.#isFailing && redOf(health)?.cause !== 'check') {
+      const rotation = await context.settings.host.inRotation(context.until, true);
+      if (!rotation.isGreen && rotation.isHeld)
+        found = { cause: 'balancer', why: rotation.why, isHeld: true };
+    }
+    this.#isFailing = found?.cause === 'check';
+    return found;
+  }
 }
 
 /** The reason of a red check may differ with each run. That of a balancer names the next step. */
@@ -87,7 +112,7 @@ function isNews(found: Red, shown: Red): boolean {
 }
 
 /** A balancer that leaves the host out says nothing about the update, and neither does a host under repair. */
-async function followCanaryTime(
+async function followCanaryPeriod(
   own: RegisteredHost,
   found: Red | undefined,
   context: AgentContext,

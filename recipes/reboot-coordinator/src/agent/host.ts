@@ -7,7 +7,12 @@ export type Need =
    * `outdated` explains why the host is unpatched anyway, for example because it is set to boot an
    * older kernel.
    */
-  | { readonly needed: 'no'; readonly outdated?: string | undefined }
+  | {
+      readonly needed: 'no';
+      readonly outdated?: string | undefined;
+      /** The blocked or paused version that the host is skipping, if that alone makes it outdated. */
+      readonly skipped?: readonly string[] | undefined;
+    }
   | { readonly needed: 'unknown'; readonly why: string }
   | ({ readonly needed: 'yes'; readonly reason: string } & NextVersion);
 
@@ -53,8 +58,12 @@ export type CheckResult =
   | { readonly isGreen: true }
   | { readonly isGreen: false; readonly why: string };
 
-/** `isReturning` means that the load balancers are expected to send traffic soon. */
-export type Rotation = CheckResult & { readonly isReturning?: boolean | undefined };
+export type Rotation = CheckResult & {
+  /** Whether the load balancers are expected to send traffic soon. */
+  readonly isReturning?: boolean | undefined;
+  /** Whether an operator has taken the host out of rotation, for example for a deploy. */
+  readonly isHeld?: boolean | undefined;
+};
 
 export type HookResult =
   | { readonly isDone: true }
@@ -79,6 +88,8 @@ export interface MachineFacts {
    * information.
    */
   readonly isDrained?: boolean | undefined;
+  /** Whether the previous run of the agent ended with a graceful shutdown. See `Host.recordCleanStop`. */
+  readonly wasStoppedCleanly?: boolean | undefined;
   /** The time since boot. */
   readonly uptimeMs?: number | undefined;
 }
@@ -100,6 +111,8 @@ export interface PendingUpdates {
   readonly fault?: string | undefined;
   /** Describes the updates that need manual attention. */
   readonly heldBack?: string | undefined;
+  /** The blocked packages that the host is skipping, if `heldBack` describes no others. */
+  readonly skipped?: readonly string[] | undefined;
 }
 
 /** `hasBegun` is true if the failed installation may have changed the host. */
@@ -151,6 +164,14 @@ export interface Installer {
   install(facts: HookFacts, signal: AbortSignal): Promise<InstallResult>;
   isRunning(): Promise<boolean>;
   /**
+   * Returns which of these packages, as `pending` named them, are installed now; undefined if that
+   * is unknown. Without this method, only an operator can unblock the packages of a failed batch.
+   */
+  installedAmong?(
+    packages: readonly string[],
+    signal: AbortSignal,
+  ): Promise<readonly string[] | undefined>;
+  /**
    * Calls `report` if someone has rolled back packages installed in the past week. Once `report`
    * returns true, they are not reported again. Without this method, a rollback is only detected
    * when the package is pending again.
@@ -187,6 +208,11 @@ export interface Host {
   bootId(): Promise<string>;
   /** Without this method, any new boot ID is taken as proof that the host has rebooted. */
   machine?(): Promise<MachineFacts>;
+  /**
+   * Stores on disk whether the agent has shut down gracefully, which tells a manual reboot from a
+   * crash even if the store goes down at the same time.
+   */
+  recordCleanStop?(isStopped: boolean): Promise<void>;
   /** Returns the running version of the kernel or OS image. */
   version(): Promise<string>;
   /**
@@ -300,6 +326,10 @@ export class CompleteHost implements Host {
     return (await this.#host.machine?.()) ?? {};
   }
 
+  async recordCleanStop(isStopped: boolean): Promise<void> {
+    await this.#host.recordCleanStop?.(isStopped);
+  }
+
   async version(): Promise<string> {
     return (await this.#host.version()) || unknownVersion;
   }
@@ -311,7 +341,7 @@ export class CompleteHost implements Host {
   async needsReboot(signal: AbortSignal): Promise<Need> {
     const need = await this.#host.needsReboot(signal);
     if (need.needed === 'unknown') return { needed: 'unknown', why: givenReason(need.why) };
-    if (need.needed === 'no') return { needed: 'no', outdated: need.outdated || undefined };
+    if (need.needed === 'no') return { ...need, outdated: need.outdated || undefined };
     const { target, ...others } = need;
     return { ...others, reason: givenReason(need.reason), target: target || undefined };
   }
@@ -383,7 +413,7 @@ export class CompleteHost implements Host {
 
   async inRotation(signal?: AbortSignal, isDecisive?: boolean): Promise<Rotation> {
     const found = (await this.#host.inRotation?.(signal, isDecisive)) ?? { isGreen: true };
-    return { ...explained(found), isReturning: found.isReturning };
+    return { ...explained(found), isReturning: found.isReturning, isHeld: found.isHeld };
   }
 
   async reboot(facts: HookFacts, signal: AbortSignal): Promise<HookResult> {

@@ -82,6 +82,7 @@ async function claimed(
     instance,
     session: session.leaseId,
     tellsFaults: true,
+    knowsNewKernel: true,
     ...claim.abilities,
   };
   const timeoutAt = client.clock.now() + 2 * claim.ttl * 1000;

@@ -1,6 +1,6 @@
 import { pause } from '@lockstep/client';
 import { LinkedController } from '@lockstep/client/internal';
-import { packagesText } from '../policy/records/packages.ts';
+import { packagesMax, packagesText } from '../policy/records/packages.ts';
 import {
   isHolding,
   type RegisteredHost,
@@ -14,6 +14,7 @@ import { type AgentContext, pagesOfGroups } from './context.ts';
 import type { Need, Obstacle, PendingUpdates } from './host.ts';
 import { pendingUpdates } from './installation.ts';
 import { orderIn, orderOf } from './order.ts';
+import { noteRetesting } from './retesting.ts';
 import { notePendingAgain, noteRollbacks } from './rollbacks.ts';
 import { holdBackStopped, wouldBootStopped } from './stopped.ts';
 
@@ -57,9 +58,10 @@ export class RequestUpdates {
     await notePendingAgain(found.packages ?? [], context);
     await hooks.beforeRequest(found.needed === 'yes');
     const isLast = found.needed === 'yes' && (await settings.host.isLast(until));
-    const outdated = found.needed === 'no' ? found.outdated : undefined;
+    const { outdated, skipped } = found.needed === 'no' ? found : {};
     // The host must never look patched in between: a new doubt is written before the request ends, and an old one ends last.
-    if (outdated !== undefined) await noteDoubt({ cause: 'outdated', why: outdated }, context);
+    if (outdated !== undefined)
+      await noteDoubt({ cause: 'outdated', why: outdated, skipped }, context);
     const next = await record.change((now) => {
       if (isHolding(now.phase)) return undefined;
       const at = store.clock.now();
@@ -112,6 +114,7 @@ async function find(own: RegisteredHost, context: AgentContext): Promise<Finding
     store.client.get(store.keys.now(own.id), { signal: until }).then(orderIn),
     holdBackStopped(context),
   ]);
+  await noteRetesting(stopped.ownPackages, context);
   const isOrdered = order !== undefined;
   const need = await settings.host.needsReboot(until);
   // An order asks only for a reboot. While it cannot run, a newer update may replace what stops it.
@@ -129,13 +132,22 @@ async function find(own: RegisteredHost, context: AgentContext): Promise<Finding
 }
 
 /** Packages come first, because they may replace the kernel that the host would boot. */
-function withUpdates(need: Need, { packages, fault, heldBack }: PendingUpdates): Finding {
+function withUpdates(need: Need, pending: PendingUpdates): Finding {
+  const { packages, fault, heldBack } = pending;
   const origin = 'source';
   if (packages.length > 0)
     return { needed: 'yes', origin, packages, reason: `updates: ${packagesText(packages)}` };
   if (need.needed !== 'no') return { ...need, origin };
   if (fault) return { needed: 'unknown', origin, why: fault };
-  return { needed: 'no', origin, outdated: need.outdated ?? heldBack };
+  // Anything that is outdated for another reason needs an operator, so it is the one to report.
+  const reasons = [need, { outdated: heldBack, skipped: pending.skipped }].filter(
+    (one) => one.outdated,
+  );
+  const other = reasons.find((one) => one.skipped === undefined);
+  if (other !== undefined || reasons.length === 0)
+    return { needed: 'no', origin, outdated: other?.outdated };
+  const skipped = reasons.flatMap((one) => one.skipped ?? []).slice(0, packagesMax);
+  return { needed: 'no', origin, outdated: reasons[0]?.outdated, skipped };
 }
 
 /**

@@ -1,21 +1,53 @@
-/** A stop holds back an update, and not the host: the host learns what to leave out. */
+/** A block holds back an update, not the host, so the host needs to know what to skip. */
+import { type Compare, compare } from '@lockstep/client';
 import { ifValid } from '../policy/fault.ts';
-import { packagesOf } from '../policy/records/stops.ts';
+import type { VersionHold } from '../policy/records/records.ts';
+import {
+  decodeHolds,
+  isOnlyForNewKernel,
+  packagesOf,
+  releasableOf,
+} from '../policy/records/stops.ts';
 import { readVersionHold } from '../policy/records/stored-records.ts';
 import type { AgentContext } from './context.ts';
 import type { Stopped } from './host.ts';
 
-/** Reads which updates are stopped or paused, and tells the host. */
-export async function holdBackStopped({ store, settings, until }: AgentContext): Promise<Stopped> {
-  const stopped = { versions: [] as string[], packages: [] as string[] };
+export interface Blocked extends Stopped {
+  /** The packages that this host has failed with, and could clear by staying healthy. */
+  readonly ownPackages: readonly string[];
+}
+
+/** Reads which updates are blocked or paused, and tells the host. */
+export async function holdBackStopped(context: AgentContext): Promise<Blocked> {
+  const { store, settings, until } = context;
+  const [versions, packages, ownPackages]: [string[], string[], string[]] = [[], [], []];
   for await (const { what, text } of store.records(store.keys.versionPauses, { signal: until })) {
     if (what.kind !== 'versionPause') continue;
-    stopped.versions.push(what.version);
     // While a record cannot be read, no host gets a slot.
-    stopped.packages.push(...packagesOf(ifValid(() => readVersionHold(text))?.stop));
+    const hold = ifValid(() => readVersionHold(text));
+    if (what.version !== context.version || !sparesRunningKernel(hold)) versions.push(what.version);
+    packages.push(...packagesOf(hold?.stop));
+    const own = hold?.stop?.failures?.filter(({ host }) => host === settings.id) ?? [];
+    ownPackages.push(...own.flatMap(releasableOf));
   }
-  settings.host.holdBack(stopped);
-  return stopped;
+  settings.host.holdBack({ versions, packages });
+  return { versions, packages, ownPackages };
+}
+
+function sparesRunningKernel(hold: VersionHold | undefined): boolean {
+  const { pause, stop } = hold === undefined ? {} : decodeHolds(hold);
+  return pause === undefined && stop !== undefined && isOnlyForNewKernel(stop);
+}
+
+/** Returns the condition under which the host may still reboot into this version. */
+export async function versionPermitted(target: string, context: AgentContext): Promise<Compare> {
+  const { client, keys } = context.store;
+  const key = keys.versionPause(target);
+  const kv =
+    target === context.version ? await client.get(key, { signal: context.until }) : undefined;
+  const isSpared =
+    kv !== undefined && sparesRunningKernel(ifValid(() => readVersionHold(kv.value)));
+  return isSpared ? compare.modRevision(key, '=', kv.modRevision) : compare.missing(key);
 }
 
 /** Returns whether the next boot would start a stopped version, which not even an order permits. */

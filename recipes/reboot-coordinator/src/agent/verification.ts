@@ -11,8 +11,8 @@ import {
   stateOf,
 } from '../policy/records/phases.ts';
 import { type GroupPolicy, policyDefaults } from '../policy/records/settings.ts';
-import { greenSince, withVersion } from '../policy/steps/green-time.ts';
 import { checked, checkedAfterUpdate, withProof } from '../policy/steps/health.ts';
+import { withClockRestarted, withVersion } from '../policy/steps/healthy-time.ts';
 import {
   type Failed,
   failed,
@@ -126,7 +126,7 @@ export class Verification {
     const reason = failureOf(this.#own.phase)?.reason ?? 'it failed';
     await this.#change((now, at) => {
       const back = { grant: this.#grant, at, reason, isAsking: true };
-      return givenBack(this.#proven(greenSince(now, at)), {
+      return givenBack(this.#proven(withClockRestarted(now, at)), {
         ...back,
         notBefore: at + retryPause.current,
       });

@@ -28,6 +28,7 @@ import type { ConditionCheck } from './conditions.ts';
 import { removeHost } from './remove-host.ts';
 import { StoreMark } from './store-mark.ts';
 import { Decisions } from './write-decisions.ts';
+import { PassRecorder } from './write-passes.ts';
 import { writeStop } from './write-stops.ts';
 
 export interface CoordinatorOptions {
@@ -75,6 +76,7 @@ export class Coordinator {
   readonly #alerts: AlertRows;
   readonly #mark: StoreMark;
   readonly #decisions: Decisions;
+  readonly #passes: PassRecorder;
   readonly #historyMax: number;
   readonly #onTrouble: (message: string, error?: unknown) => void;
   /** The revision of the last write. The next decision waits until the feed includes it. */
@@ -97,6 +99,7 @@ export class Coordinator {
     this.#alerts = new AlertRows(client);
     this.#mark = new StoreMark(this.#store);
     this.#decisions = new Decisions(this.#store, options.checkConditions);
+    this.#passes = new PassRecorder(this.#store);
     this.#historyMax = historyMax;
     this.#onTrouble = onTrouble;
   }
@@ -178,6 +181,14 @@ export class Coordinator {
     const judgedAt = await this.#decisions.judge(this.circumstances, seen);
     if (judgedAt !== undefined) return this.#goOnAt(judgedAt);
     const decision = decide(fleet, this.circumstances);
+    // A host that gets a slot stops vouching for its last update.
+    if (
+      this.#clock.fault === undefined &&
+      (decision.grants.length > 0 || now >= this.#passes.dueAt)
+    ) {
+      const recordedAt = await this.#passes.write(fleet, this.circumstances.now, { signal });
+      if (recordedAt !== undefined) return this.#goOnAt(recordedAt);
+    }
     const grantedAt = await this.#decisions.grant(decision.grants, seen);
     if (grantedAt !== undefined) {
       this.#entriesSinceTrim += decision.grants.length;
@@ -194,6 +205,7 @@ export class Coordinator {
       ...[due.next, decision.wakeAt, ...ends].map((at) => at ?? Infinity),
       this.#decisions.dueAt,
       this.#alerts.dueAt,
+      this.#clock.fault === undefined ? this.#passes.dueAt : Infinity,
       now + checkMs,
     );
     return Math.max(1, next - now);

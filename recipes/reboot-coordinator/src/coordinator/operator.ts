@@ -439,6 +439,7 @@ async function removeGroup(
       keys.group(name),
       keys.groupPause(name),
       keys.pace(name),
+      keys.passes(name),
       keys.breaker(name),
       keys.conditions(name),
     ];

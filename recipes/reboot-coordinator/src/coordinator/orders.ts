@@ -21,7 +21,7 @@ import { forgiven, requested } from '../policy/steps/requests.ts';
 import { released } from '../policy/steps/slots.ts';
 import { callOf, type FleetStore, rethrowAsInvalid } from '../store/fleet-store.ts';
 import { unknownHost } from './remove-host.ts';
-import { type FleetAt, writeVersionStop } from './write-stops.ts';
+import { type FleetAt, forgiving, writeVersionStop } from './write-stops.ts';
 
 /** The target of a pause or a resume. */
 export type Scope =
@@ -162,14 +162,10 @@ export class Orders {
     for await (const { kv, text } of this.#store.records(keys.allFailures, call)) {
       const stored = ifValid(() => readFailure(text));
       if (stored?.version !== failed) continue;
-      const { version: _, ...failure } = stored;
       isFound = true;
       // A failure that has changed in the meantime was deleted by another resume.
       const unchanged = [compare.modRevision(kv.key, '=', kv.modRevision)];
-      const write = fleet.group(failure.group).countsForBreaker(stored)
-        ? op.put(kv.key, JSON.stringify(failure))
-        : op.delete(kv.key);
-      await client.txn({ compare: unchanged, success: [write] }, call);
+      await client.txn({ compare: unchanged, success: [forgiving(fleet, kv.key, stored)] }, call);
     }
     return isFound;
   }

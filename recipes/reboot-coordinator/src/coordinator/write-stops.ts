@@ -1,6 +1,9 @@
-import { type CallOptions, compare, op } from '@lockstep/client';
+import { type CallOptions, compare, type Operation, op } from '@lockstep/client';
 import type { Fleet } from '../policy/fleet.ts';
+import { packagesText, updateName } from '../policy/records/packages.ts';
+import type { FailureRecord } from '../policy/records/records.ts';
 import { encodeStop, stopFor } from '../policy/records/stops.ts';
+import { dueRelease } from '../policy/releases.ts';
 import { groupCure, stopReason } from '../policy/stop-text.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 
@@ -11,7 +14,7 @@ export interface FleetAt {
 }
 
 /**
- * Records one stop that is due, so that it outlasts its failures. Versions come first, because the end of a breaker deletes
+ * Records one stop that is due, so that it outlasts its failures, or one release of packages. Versions come first, because the end of a breaker deletes
  * the failures of its group.
  * @returns the revision at which to look again; undefined if no stop is due.
  */
@@ -20,7 +23,11 @@ export async function writeStop(
   seen: FleetAt,
   call: CallOptions,
 ): Promise<number | undefined> {
-  return (await writeVersionStop(store, seen, call)) ?? writeBreaker(store, seen, call);
+  return (
+    (await writeVersionStop(store, seen, call)) ??
+    (await writeBreaker(store, seen, call)) ??
+    writeRelease(store, seen, call)
+  );
 }
 
 export async function writeVersionStop(
@@ -29,7 +36,9 @@ export async function writeVersionStop(
   call: CallOptions,
 ): Promise<number | undefined> {
   const { versions, blockedVersions } = fleet;
-  const version = [...blockedVersions].find((one) => !versions.recorded.has(one));
+  const version = [...blockedVersions].find(
+    (one) => versions.stopOf(one, 0) !== versions.recorded.get(one),
+  );
   if (version === undefined) return undefined;
   const key = keys.versionPause(version);
   const hold = encodeStop(versions.stopOf(version, clock.now()), versions.paused.get(version));
@@ -39,6 +48,59 @@ export async function writeVersionStop(
     {
       compare: unchanged.map((range) => compare.modRevision(range, '<', revision + 1)),
       success: [op.put(key, JSON.stringify(hold))],
+    },
+    call,
+  );
+  return reply.succeeded ? reply.header.revision : revision + 1;
+}
+
+/** Returns the write that keeps a failure from blocking its version again. It may still count for the breaker. */
+export function forgiving(fleet: Fleet, key: string, failure: FailureRecord): Operation<unknown> {
+  const { version: _, ...rest } = failure;
+  return fleet.group(failure.group).countsForBreaker(failure)
+    ? op.put(key, JSON.stringify(rest))
+    : op.delete(key);
+}
+
+async function writeRelease(
+  store: FleetStore,
+  { fleet, revision }: FleetAt,
+  call: CallOptions,
+): Promise<number | undefined> {
+  const { client, keys, clock } = store;
+  const at = clock.now();
+  const release = clock.fault === undefined ? dueRelease(fleet, at) : undefined;
+  if (release === undefined) return undefined;
+  const { version, packages, host, stop } = release;
+  const key = keys.versionPause(version);
+  const pause = fleet.versions.paused.get(version);
+  const hold = stop === undefined ? pause : encodeStop(stop, pause);
+  const forgiven = [...(stop === undefined ? fleet.groups.values() : [])].flatMap((group) =>
+    [...group.failures]
+      .filter(([, failure]) => failure.version === version)
+      .map(([id, failure]) => forgiving(fleet, keys.failure(group.name, id), failure)),
+  );
+  const name = fleet.hosts.get(host)?.record.name ?? host;
+  const reason = `${name} has passed a canary period with ${packagesText(packages)}`;
+  const unchanged = [key, keys.host(host), { prefix: keys.allFailures }];
+  const reply = await client.txn(
+    {
+      compare: [
+        // An operator may have resumed the version in the meantime.
+        compare.exists(key),
+        ...unchanged.map((range) => compare.modRevision(range, '<', revision + 1)),
+      ],
+      success: [
+        hold === undefined ? op.delete(key) : op.put(key, JSON.stringify(hold)),
+        ...forgiven,
+        store.historyRow({
+          kind: 'resumed',
+          at,
+          by: 'coordinator',
+          version: updateName(packages),
+          reason,
+        }),
+      ],
     },
     call,
   );

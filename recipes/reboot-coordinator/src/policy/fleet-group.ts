@@ -2,7 +2,14 @@ import { composed, type Opening, Schedule } from './calendar/schedule.ts';
 import type { FleetHost } from './fleet-host.ts';
 import { HostQueue } from './host-queue.ts';
 import { slotsOf } from './records/limit.ts';
-import type { FailureRecord, Order, PaceRecord, Stop, UnmetCondition } from './records/records.ts';
+import type {
+  FailureRecord,
+  Order,
+  PaceRecord,
+  Pass,
+  Stop,
+  UnmetCondition,
+} from './records/records.ts';
 import type { GroupPolicy, Limit } from './records/settings.ts';
 import { breakAfterOf } from './records/settings.ts';
 import { areTooMany } from './records/stops.ts';
@@ -24,6 +31,8 @@ export class FleetGroup {
   #both: { readonly of: Schedule; readonly schedule: Schedule } | undefined;
   paused: Order | undefined;
   pace: PaceRecord = {};
+  /** As recorded. `passesOf` adds those that are due. */
+  passes: readonly Pass[] = [];
   unmet: UnmetCondition | undefined;
   /** The record of the open breaker. */
   breaker: Stop | undefined;
@@ -147,7 +156,7 @@ export class FleetGroup {
     const { grantedAt, releasedAt } = this.pace;
     const isPaced = grantedAt !== undefined || releasedAt !== undefined;
     const isHeld = this.isBroken || this.paused !== undefined || this.unmet !== undefined;
-    return !this.isNamed && !isHeld && !isPaced;
+    return !this.isNamed && !isHeld && !isPaced && this.passes.length === 0;
   }
 }
 

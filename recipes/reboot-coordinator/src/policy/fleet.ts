@@ -16,6 +16,7 @@ import {
   readHostOf,
   readOrder,
   readPace,
+  readPasses,
   readUndelivered,
   readUnmet,
   readVersionHold,
@@ -168,6 +169,10 @@ export class Fleet {
       case 'pace':
         group.pace = value === undefined ? {} : readPace(value);
         break;
+      case 'passes':
+        // Without its passes, a group only tests updates again, so an invalid record stops nothing.
+        group.passes = ifValid(() => readPasses(value ?? '').passes) ?? [];
+        break;
       case 'conditions':
         group.unmet = value === undefined ? undefined : readUnmet(value);
         break;
@@ -180,6 +185,8 @@ export class Fleet {
         if (failure === undefined) group.failures.delete(what.grant);
         else group.failures.set(what.grant, failure);
         this.#blockVersions();
+        // A further failure may widen a block.
+        if (failure?.version !== undefined) this.#recountTargets(new Set([failure.version]));
         break;
       }
     }

@@ -1,5 +1,5 @@
 import type { FailureRecord, Order, Stop, VersionHold } from './records/records.ts';
-import { areTooMany, decodeHolds, stopFor } from './records/stops.ts';
+import { areTooMany, decodeHolds, stopFor, widened } from './records/stops.ts';
 
 /** The settings by which failures stop a version. */
 export interface StopSettings {
@@ -54,7 +54,8 @@ export class VersionStops {
 
   /** Returns the stop of a stopped version, also if it is not recorded yet. */
   stopOf(version: string, now: number): Stop {
-    return this.recorded.get(version) ?? stopFor(this.#failures.get(version) ?? [], now);
+    const failures = this.#failures.get(version) ?? [];
+    return widened(this.recorded.get(version) ?? stopFor(failures, now), failures);
   }
 }
 

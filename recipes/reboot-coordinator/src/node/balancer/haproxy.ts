@@ -7,6 +7,7 @@ import { namesText } from '../host/sentence.ts';
 import { type Balancer, type Time, until, type Work } from './balancer.ts';
 import type { Connection } from './connections.ts';
 import {
+  isHeldByOperator,
   type OwnNames,
   othersBeside,
   ownRows,
@@ -75,7 +76,8 @@ export class Haproxy implements Balancer {
   async rotation(signal: AbortSignal, isDecisive: boolean): Promise<Rotation> {
     const view = await (isDecisive ? this.#read(signal) : this.#recent(signal));
     if (view.kind !== 'seen') return { isGreen: false, why: view.why };
-    return unless(view.rows.filter((row) => stateOfRow(row) !== 'serving'));
+    const result = unless(view.rows.filter((row) => stateOfRow(row) !== 'serving'));
+    return view.rows.some(isHeldByOperator) ? { ...result, isHeld: true } : result;
   }
 
   /** A page that does not answer blames nothing. And a drain may work by failing the health check. */

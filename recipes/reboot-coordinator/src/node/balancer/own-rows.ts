@@ -49,6 +49,11 @@ export function stateOfRow({ status, weight }: ServerRow): RowState {
   return /^(UP|no check)/.test(status) && weight > 0 ? 'serving' : 'held';
 }
 
+/** Returns whether someone has set the server to `maint` or `drain`. */
+export function isHeldByOperator({ status }: ServerRow): boolean {
+  return /^(MAINT|DRAIN)/.test(status) && !status.includes('(agent)');
+}
+
 /** Returns the other rows in the backends of these rows. */
 export function othersBeside(rows: readonly ServerRow[], own: readonly ServerRow[]): ServerRow[] {
   const backends = new Set(own.map(({ backend }) => backend));

@@ -369,7 +369,19 @@ export class LinuxHost implements Host {
     // The boot id of a container changes without a reboot of the kernel.
     const uptimeMs = bootIdFile === undefined ? await readUptimeMs(this.#root) : undefined;
     const isDrained = this.#hasFile(drainedName);
-    return { hardware, hardwareAliases, lastReboot, uptimeMs, ...(isDrained && { isDrained }) };
+    const wasStoppedCleanly = this.#hasFile(stoppedName);
+    return {
+      hardware,
+      hardwareAliases,
+      lastReboot,
+      uptimeMs,
+      ...(isDrained && { isDrained }),
+      ...(wasStoppedCleanly && { wasStoppedCleanly }),
+    };
+  }
+
+  recordCleanStop(isStopped: boolean): Promise<void> {
+    return this.#keepFile(stoppedName, isStopped);
   }
 
   /** Returns the running version, or `unknownVersion` if the version command fails. */
@@ -775,6 +787,8 @@ type LastReboot = NonNullable<MachineFacts['lastReboot']>;
 const fileName = 'last-reboot.json';
 /** Exists from the drain to the undrain, and holds the boot id of the drain. */
 const drainedName = 'drained';
+/** Exists from a graceful shutdown of the agent until its next registration. */
+const stoppedName = 'stopped';
 /** Exists until the undrain if the ready checks passed between the drain and an installation. */
 const readyName = 'was-ready';
 

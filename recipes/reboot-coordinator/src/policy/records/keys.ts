@@ -1,7 +1,7 @@
 export type FleetKey =
   | { readonly kind: 'fleet' | 'guard' }
   | {
-      readonly kind: 'group' | 'groupPause' | 'pace' | 'breaker' | 'conditions';
+      readonly kind: 'group' | 'groupPause' | 'pace' | 'passes' | 'breaker' | 'conditions';
       readonly group: string;
     }
   | { readonly kind: 'host' | 'alive' | 'hostPause' | 'now'; readonly host: string }
@@ -106,6 +106,9 @@ export class FleetKeys {
   pace(group: string): string {
     return `${this.root}paces/groups/${escaped(group)}`;
   }
+  passes(group: string): string {
+    return `${this.root}paces/passes/${escaped(group)}`;
+  }
   /** Exists while a condition of the fleet is not met. Coordinators of version 0.1.0 ignore this key. */
   get fleetConditions(): string {
     return `${this.root}conditions/fleet`;
@@ -157,6 +160,7 @@ export class FleetKeys {
     if (first === 'pauses' && second === 'versions')
       return { kind: 'versionPause', version: third };
     if (first === 'paces' && second === 'groups') return { kind: 'pace', group: third };
+    if (first === 'paces' && second === 'passes') return { kind: 'passes', group: third };
     if (first === 'conditions' && second === 'groups') return { kind: 'conditions', group: third };
     return undefined;
   }

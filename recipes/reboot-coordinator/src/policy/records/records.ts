@@ -190,9 +190,12 @@ export interface HostRecord {
   readonly version?: string | undefined;
   /**
    * The running version, and the time since which the host has been healthy on it. Agents older
-   * than 1.2 write the boot time.
+   * than 1.2 write the boot time. `pausedAt` is set during routine work, such as a deploy, after
+   * which `since` moves forward by the length of the pause.
    */
-  readonly running?: { readonly version: string; readonly since: number } | undefined;
+  readonly running?:
+    | { readonly version: string; readonly since: number; readonly pausedAt?: number | undefined }
+    | undefined;
   /** A hash of a secret unique to this machine, used to detect clones with the same ID. */
   readonly credential?: string | undefined;
   /** A hash of the hardware ID, which differs on a cloned machine. */
@@ -254,10 +257,18 @@ export interface HostRecord {
    * failing, and before 1.2.
    */
   readonly unknownNeed?:
-    | { readonly since: number; readonly why: string; readonly cause?: DoubtCause | undefined }
+    | {
+        readonly since: number;
+        readonly why: string;
+        readonly cause?: DoubtCause | undefined;
+        /** The blocked or paused updates that are the only reason for `outdated`. Added in 1.4. */
+        readonly skipped?: readonly string[] | undefined;
+      }
     | undefined;
   /** When the host last returned to service after rebooting for an update. Added in 1.2. */
   readonly updatedAt?: number | undefined;
+  /** Equals `updatedAt` if that reboot changed the kernel. Added in 1.4. */
+  readonly kernelChangedAt?: number | undefined;
   /**
    * The packages from the last successful installation under a slot, and when the host returned to
    * service.
@@ -271,16 +282,21 @@ export interface HostRecord {
     | {
         readonly version: string;
         readonly packages?: readonly string[] | undefined;
+        readonly isNewKernel?: boolean | undefined;
         readonly forMs: number;
         readonly redSince?: number | undefined;
+        /** Set if the host was rebooted by hand while failing, which may only have hidden the cause. */
+        readonly isSuspect?: boolean | undefined;
       }
     | undefined;
+  /** The blocked packages from the host's own failures that it still has, and since when. Added in 1.4. */
+  readonly retesting?: { readonly since: number; readonly packages: readonly string[] } | undefined;
   /**
    * The services that must stay running during the canary period or, if it fails, until the host is
    * repaired.
    */
   readonly services?: readonly string[] | undefined;
-  /** How long the host was healthy on each previously booted version, newest first. */
+  /** The previously booted versions, newest first. Agents up to 1.3 also keep their healthy time. */
   readonly earlier?: readonly { readonly version: string; readonly ms: number }[] | undefined;
   /** Why the last reboot failed. Cleared by the next grant. */
   readonly failure?: Failure | undefined;
@@ -308,6 +324,8 @@ export interface AliveRecord {
   readonly hasChecks?: boolean | undefined;
   /** Set if the agent runs no `command:` check of its group. Missing before 1.3. */
   readonly refusesCommands?: boolean | undefined;
+  /** Whether the agent reboots into a blocked kernel that it already runs. Missing before 1.4. */
+  readonly knowsNewKernel?: boolean | undefined;
   /** How balancers ask the agent. Missing if the agent reads no statistics page, as before 1.3. */
   readonly askedBy?: 'agent-check' | 'http' | 'nobody' | undefined;
 }
@@ -354,6 +372,11 @@ export interface FailureRecord extends Failure {
    * the group, because the host has recovered.
    */
   readonly isFallback?: boolean | undefined;
+  /**
+   * Set if the update changed the kernel, so the block spares hosts that already run it. Otherwise
+   * `version` may stand for an unnamed update, such as a new libc. Added in 1.4.
+   */
+  readonly isNewKernel?: boolean | undefined;
   /** The packages that the host installed. They are held back if the version is blocked. */
   readonly packages?: readonly string[] | undefined;
 }
@@ -375,6 +398,23 @@ export interface Stop {
  */
 export interface VersionHold extends Order {
   readonly stop?: (Stop & { readonly pause?: Order | undefined }) | undefined;
+}
+
+/**
+ * An update that has passed a canary period: a `version`, some `packages`, or, with neither, an
+ * unnamed update that was requested by `updatedAt`.
+ */
+export interface Pass {
+  readonly version?: string | undefined;
+  readonly packages?: readonly string[] | undefined;
+  /** When the host returned to service with the update. */
+  readonly updatedAt: number;
+  readonly healthyMs: number;
+}
+
+/** `paces/passes/<group>`. The agents' role from 1.3 can write under `paces/`, and older versions ignore this key. */
+export interface PassesRecord {
+  readonly passes: readonly Pass[];
 }
 
 /** `paces/fleet` and `paces/groups/<group>`: the times of the last grant and the last release, for `gapMs`. */

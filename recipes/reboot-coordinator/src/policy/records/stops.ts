@@ -5,6 +5,7 @@
  * obey. A stop that followed only from its failures would end when they are deleted.
  */
 import { ifValid } from '../fault.ts';
+import { kernelsAmong } from './packages.ts';
 import type { FailureRecord, Order, Stop, VersionHold } from './records.ts';
 import { readStop } from './stored-records.ts';
 
@@ -32,6 +33,34 @@ export function stopFor(all: Iterable<FailureRecord>, at: number): Stop {
 /** Returns the packages that a stop holds back. */
 export function packagesOf(stop: Stop | undefined): string[] {
   return stop?.failures?.flatMap(({ packages = [] }) => packages) ?? [];
+}
+
+/** Returns the packages of a failure that its host can clear by running them. Merely having a kernel installed proves nothing. */
+export function releasableOf({ packages = [], isFallback }: FailureRecord): string[] {
+  const kernels = kernelsAmong(packages);
+  return isFallback === true ? [] : packages.filter((one) => !kernels?.includes(one));
+}
+
+/** Returns whether a stop only keeps hosts from changing to its kernel, and spares those that already run it. */
+export function isOnlyForNewKernel({ failures = [] }: Stop): boolean {
+  return failures.length > 0 && failures.every(({ isNewKernel }) => isNewKernel === true);
+}
+
+/** Adds the later failures that make a stop hold back more. Returns the same stop if there are none. */
+export function widened(stop: Stop, later: Iterable<FailureRecord>): Stop {
+  let result = stop;
+  for (const failure of later) {
+    const { failures } = result;
+    // A stop from before 1.2 has no failures, and one that was listed may since have had packages released.
+    if (failures?.every(({ host, at }) => host !== failure.host || at !== failure.at) !== true)
+      continue;
+    const held = new Set(packagesOf(result));
+    const isWider =
+      (isOnlyForNewKernel(result) && failure.isNewKernel !== true) ||
+      failure.packages?.some((one) => !held.has(one));
+    if (isWider) result = { ...result, failures: [...failures, failure] };
+  }
+  return result;
 }
 
 /** The key alone opens a breaker, whatever its value is. */

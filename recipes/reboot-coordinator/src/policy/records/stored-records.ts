@@ -31,6 +31,8 @@ import {
   hostStates,
   type Order,
   type PaceRecord,
+  type Pass,
+  type PassesRecord,
   type RebootRequest,
   type RefusedMachine,
   type Stop,
@@ -109,7 +111,7 @@ const host: FieldsOf<HostRecord> = {
   since: time,
   bootId: optional(text),
   version: optional(text),
-  running: optional(record({ version: text, since: time })),
+  running: optional(record({ version: text, since: time, pausedAt: optional(time) })),
   credential: optional(text),
   hardware: optional(text),
   member: optional(text),
@@ -128,17 +130,28 @@ const host: FieldsOf<HostRecord> = {
   unfitCause: optional(word()),
   provenIn: optional(text),
   askedIn: optional(text),
-  unknownNeed: optional(record({ since: time, why: text, cause: optional(word<DoubtCause>()) })),
+  unknownNeed: optional(
+    record({
+      since: time,
+      why: text,
+      cause: optional(word<DoubtCause>()),
+      skipped: optional(texts),
+    }),
+  ),
   updatedAt: optional(time),
+  kernelChangedAt: optional(time),
   installed: optional(record({ at: time, packages: texts })),
   trying: optional(
     record({
       version: text,
       packages: optional(texts),
+      isNewKernel: optional(flag),
       forMs: duration,
       redSince: optional(time),
+      isSuspect: optional(flag),
     }),
   ),
+  retesting: optional(record({ since: time, packages: texts })),
   services: optional(texts),
   earlier: optional(listOf(record({ version: text, ms: duration }))),
   failure: optional(record({ ...failure, version: optional(anyText) })),
@@ -162,6 +175,7 @@ const alive: FieldsOf<AliveRecord> = {
   knowsTarget: optional(flag),
   hasChecks: optional(flag),
   refusesCommands: optional(flag),
+  knowsNewKernel: optional(flag),
   askedBy: optional(word()),
 };
 export const readAlive: Reader<AliveRecord> = reader('agent session record', alive);
@@ -183,6 +197,7 @@ const failureRecord: FieldsOf<FailureRecord> = {
   group: text,
   isCrash: optional(flag),
   isFallback: optional(flag),
+  isNewKernel: optional(flag),
   packages: optional(texts),
 };
 export const readFailure: Reader<FailureRecord> = reader('failure', failureRecord);
@@ -199,6 +214,15 @@ const versionHold: FieldsOf<VersionHold> = {
   stop: optional(record({ ...stop, pause: optional(record(order)) })),
 };
 export const readVersionHold: Reader<VersionHold> = reader('order', versionHold);
+
+const pass: FieldsOf<Pass> = {
+  version: optional(text),
+  packages: optional(texts),
+  updatedAt: time,
+  healthyMs: duration,
+};
+const passes: FieldsOf<PassesRecord> = { passes: listOf(record(pass)) };
+export const readPasses: Reader<PassesRecord> = reader('canary record', passes);
 
 const pace: FieldsOf<PaceRecord> = {
   grantedAt: optional(time),

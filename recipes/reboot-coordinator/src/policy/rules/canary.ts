@@ -1,50 +1,55 @@
-/** A host waits until another host has been green with its update for the time of `canaryForMs`. */
+/**
+ * A host goes ahead if its update has passed the canary period, waits while another host is testing
+ * an update, and otherwise becomes the canary itself.
+ */
 
 import { hasLeft } from '../departure.ts';
 import { type FleetHost, isConnected, nameOf, useOf } from '../fleet-host.ts';
+import { healthyMsOf, passesOf } from '../passes.ts';
 import { isHolding, requestOf } from '../records/phases.ts';
+import type { HostRecord, Pass } from '../records/records.ts';
 import { policyDefaults } from '../records/settings.ts';
 import { downSentence } from '../sentences.ts';
-import { keptMs } from '../steps/green-time.ts';
 import { type Block, lasting } from './block.ts';
-import type { HostCase, Trial } from './cases.ts';
+import type { CanaryResult, HostCase } from './cases.ts';
 
-interface TrialCase extends HostCase {
+interface CanaryCase extends HostCase {
   readonly canary: string;
   readonly forMs: number;
 }
 
 export function canaryBlock(given: HostCase): Block | undefined {
-  const { group, host, trials } = given;
+  const { group, host, canaryResults } = given;
   const { canary, canaryForMs: forMs = policyDefaults.canaryForMs } = group.policy ?? {};
   const request = requestOf(host.phase);
   if (canary === undefined || request === undefined) return undefined;
   const what = { ...given, canary, forMs };
   const { target, origin, at, packages } = request;
-  const trialOf = (key: string | undefined, find: () => Trial): Trial => {
-    const trial = trials.get(key) ?? find();
-    trials.set(key, trial);
-    return trial;
+  const cached = (key: string, find: () => CanaryResult): CanaryResult => {
+    const result = canaryResults.get(key) ?? find();
+    canaryResults.set(key, result);
+    return result;
   };
   if (packages !== undefined) {
-    const trial = trialOf(packageTrials, () => packageTrial(what));
-    if (packages.every((one) => trial.packages?.has(one))) return undefined;
-    return trial.block ?? headStart(what, at);
+    const result = cached('packages', () => packageResult(what));
+    if (packages.every((one) => result.packages?.has(one))) return undefined;
+    return result.block ?? headStart(what, at);
   }
   if (target !== undefined && target !== host.record.version)
-    return trialOf(target, () => ({ block: versionBlock(what, target) })).block;
+    return cached(`version ${target}`, () => ({ block: versionBlock(what, target) })).block;
   if (target === undefined && canary !== group.name) return unknownTarget(canary);
   if (origin === 'order' || host.ordered !== undefined) return undefined;
-  const { coversUntil, block } = trialOf(undefined, () => updateTrial(what));
-  if (coversUntil !== undefined && at <= coversUntil) return undefined;
-  return block ?? headStart(what, at);
+  const { coversUntil = Number.NEGATIVE_INFINITY, block } = cached('unnamed', () =>
+    unnamedResult(what),
+  );
+  return at <= coversUntil ? undefined : (block ?? headStart(what, at));
 }
 
 /**
- * An update reaches hosts at different times, and some updates never reach the canary group. So a
- * host waits for that group only for a while, and then tries the update itself.
+ * An update reaches hosts at different times, and some updates never reach the canary group. A host
+ * therefore waits for that group only for a while, and then tests the update itself.
  */
-function headStart(what: TrialCase, askedAt: number): Block | undefined {
+function headStart(what: CanaryCase, askedAt: number): Block | undefined {
   const { group, canary, forMs, now } = what;
   const until = askedAt + Math.min(forMs, policyDefaults.headStartMsMax);
   if (canary === group.name || now >= until) return undefined;
@@ -58,22 +63,25 @@ function unknownTarget(canary: string): Block {
   );
 }
 
-/** Returns why hosts wait with a version. In a group that is its own canary, the first host begins the trial. */
-function versionBlock(what: TrialCase, target: string): Block | undefined {
+function passesIn({ fleet, forMs, now }: CanaryCase, names: readonly string[]): Pass[] {
+  return [...new Set(names)]
+    .flatMap((name) => fleet.groups.get(name) ?? [])
+    .flatMap((group) => passesOf(fleet, group, now).all)
+    .filter(({ healthyMs }) => healthyMs >= forMs);
+}
+
+function versionBlock(what: CanaryCase, target: string): Block | undefined {
   const { group, canary, forMs, now } = what;
   const hosts = othersIn(what, canary);
   const running = hosts.filter(({ record }) => record.version === target);
   const down = running.find((host) => useOf(host) === 'lost');
-  const since = running
-    .filter((host) => useOf(host) !== 'lost' && !isHolding(host.phase))
-    .reduce((first, host) => Math.min(first, greenSinceOf(host)), Number.POSITIVE_INFINITY);
-  const hasPassed =
-    since + forMs <= now || hosts.some(({ record }) => isKept(record, target, forMs));
+  const hasPassed = passesIn(what, [canary]).some(({ version }) => version === target);
   // In its own group, a host that is down uses up a slot.
   if (hasPassed && (down === undefined || canary === group.name)) return undefined;
   if (down !== undefined) return downBlock(down);
-  if (Number.isFinite(since))
-    return waits(`canary group ${canary} is still testing ${target}`, since + forMs);
+  const healthyMs = highest(running.map((host) => healthyMsOf(host, 0, now)));
+  if (Number.isFinite(healthyMs))
+    return waits(`canary group ${canary} is still testing ${target}`, now + forMs - healthyMs);
   const coming = hosts.filter(({ phase }) => requestOf(phase)?.target === target);
   if (canary === group.name)
     return behind(
@@ -84,88 +92,88 @@ function versionBlock(what: TrialCase, target: string): Block | undefined {
   return coming.length > 0 ? waits(message) : lasting('canary', message);
 }
 
-function isKept(record: FleetHost['record'], version: string, forMs: number): boolean {
-  const ms = keptMs(record, version);
-  return ms > 0 && ms >= forMs;
+/**
+ * Nothing names an update such as a new libc. It has passed if a host that rebooted for an update
+ * after the request has stayed healthy.
+ */
+function unnamedResult(what: CanaryCase): CanaryResult {
+  const passes = passesIn(what, [what.canary, what.group.name]);
+  const unnamed = passes.filter(({ version, packages }) => (version ?? packages) === undefined);
+  const coversUntil = highest(unnamed.map(({ updatedAt }) => updatedAt));
+  const testedSince = ({ updatedAt }: HostRecord): number | undefined =>
+    updatedAt !== undefined && updatedAt > coversUntil ? updatedAt : undefined;
+  return downCanary(what) ?? { coversUntil, block: testInProgress(what, testedSince) };
+}
+
+function packageResult(what: CanaryCase): CanaryResult {
+  const passes = passesIn(what, [what.canary, what.group.name]).filter((one) => one.packages);
+  const packages = new Set(passes.flatMap((pass) => pass.packages ?? []));
+  const lastPassedAt = highest(passes.map(({ updatedAt }) => updatedAt));
+  const testedSince = ({ installed, trying }: HostRecord): number | undefined => {
+    if (installed === undefined || installed.packages.every((one) => packages.has(one)))
+      return undefined;
+    // A host that has been down for months must not hold up today's updates.
+    return trying !== undefined || installed.at > lastPassedAt ? installed.at : undefined;
+  };
+  return downCanary(what) ?? { packages, block: testInProgress(what, testedSince) };
+}
+
+/** One canary's pass does not excuse another that is down during its canary period. */
+function downCanary(what: CanaryCase): CanaryResult | undefined {
+  const down = separateCanaries(what).find(
+    (host) => host.record.trying !== undefined && useOf(host) === 'lost',
+  );
+  return down && { block: downBlock(down) };
 }
 
 /**
- * The trial of an update without a new version, such as one of libc. Nothing names such an update. So it counts as tried by
- * a host that has rebooted for an update since the request. If there is none, the first host that asks tries it.
+ * Returns why no further host may start testing an update.
+ * @param testedSince returns when a host got an update that has not passed yet, if it has one.
  */
-function updateTrial(what: TrialCase): Trial {
-  const { passed, block } = lastUpdates(what, ({ updatedAt }) => updatedAt);
-  return { coversUntil: latest(passed.map(({ record }) => record.updatedAt)), block };
-}
-
-/** No version is empty. */
-const packageTrials = '';
-
-/** Packages count as tried if each of them was in the last installation of a host that has stayed green since. */
-function packageTrial(what: TrialCase): Trial {
-  const { passed, block } = lastUpdates(what, ({ installed }) => installed?.at);
-  const packages = new Set(passed.flatMap(({ record }) => record.installed?.packages ?? []));
-  return { block, packages };
-}
-
-/** Returns the hosts that have been green for long enough since their last update, and why no further host may try one. */
-function lastUpdates(
-  what: TrialCase,
-  timeOf: (record: FleetHost['record']) => number | undefined,
-): { readonly passed: readonly FleetHost[]; readonly block: Block | undefined } {
-  const { group, canary, forMs, now } = what;
-  const early = canary === group.name ? [] : othersIn(what, canary);
-  // As with a version, a canary that has passed does not excuse one that is down in its canary time.
-  const down = early.find((host) => host.record.trying !== undefined && useOf(host) === 'lost');
-  if (down !== undefined) return { passed: [], block: downBlock(down) };
+function testInProgress(
+  what: CanaryCase,
+  testedSince: (record: HostRecord) => number | undefined,
+): Block | undefined {
+  const { group, forMs, now } = what;
+  const early = separateCanaries(what);
   const hosts = [...early, ...othersIn(what, group.name)];
-  const updatedAt = ({ record }: FleetHost): number => timeOf(record) ?? Number.NEGATIVE_INFINITY;
-  const endOf = (host: FleetHost): number =>
-    Math.max(updatedAt(host), host.record.running?.since ?? 0) + forMs;
-  const passed = hosts.filter((host) => useOf(host) !== 'lost' && endOf(host) <= now);
-  const passedAt = latest(passed.map(updatedAt));
-  // A host that has gone down after its canary time tries nothing. Its agent has ended that time.
-  const hasFailedLater = (host: FleetHost): boolean => {
-    const { record, health } = host;
-    if (record.trying !== undefined) return false;
-    if (health.kind === 'red') return (health.since ?? 0) >= updatedAt(host) + forMs;
-    return endOf(host) <= now && !isConnected(host) && record.group === canary;
-  };
-  const trying = hosts
-    .filter((host) => updatedAt(host) > passedAt && !isHolding(host.phase) && !hasFailedLater(host))
-    .reduce<FleetHost | undefined>(
-      (first, host) => (first && endOf(first) <= endOf(host) ? first : host),
-      undefined,
-    );
-  if (trying !== undefined) {
-    const message = `${nameOf(trying)} is still in its canary period`;
-    const isLost = useOf(trying) === 'lost';
-    return { passed, block: isLost ? downBlock(trying) : waits(message, endOf(trying)) };
+  let first: { readonly host: FleetHost; readonly healthyMs: number } | undefined;
+  for (const host of hosts) {
+    const since = isHolding(host.phase) ? undefined : testedSince(host.record);
+    if (since === undefined) continue;
+    const healthyMs = healthyMsOf(host, since, now) ?? Number.NEGATIVE_INFINITY;
+    if (first === undefined || healthyMs > first.healthyMs) first = { host, healthyMs };
   }
-  const first =
+  if (first !== undefined) {
+    if (!Number.isFinite(first.healthyMs)) return downBlock(first.host);
+    const until = now + forMs - first.healthyMs;
+    return waits(`${nameOf(first.host)} is still in its canary period`, until);
+  }
+  const next =
     hosts.find(({ phase }) => isHolding(phase)) ??
     early.find(
       (host) => host.phase.kind === 'waiting' && isConnected(host) && host.paused === undefined,
     );
-  return { passed, block: behind(first, 'the update') };
+  return behind(next, 'the update');
 }
 
-function latest(times: readonly (number | undefined)[]): number {
-  return times.reduce<number>((last, at) => Math.max(last, at ?? last), Number.NEGATIVE_INFINITY);
+function highest(numbers: readonly (number | undefined)[]): number {
+  return numbers.reduce<number>(
+    (most, one) => Math.max(most, one ?? most),
+    Number.NEGATIVE_INFINITY,
+  );
+}
+
+function separateCanaries(what: CanaryCase): FleetHost[] {
+  return what.canary === what.group.name ? [] : othersIn(what, what.canary);
 }
 
 /** Returns the hosts of a group. A host that asks for its verdict waits neither for itself nor for later slots. */
-function othersIn({ fleet, host }: TrialCase, group: string): FleetHost[] {
+function othersIn({ fleet, host }: CanaryCase, group: string): FleetHost[] {
   const hosts = [...(fleet.groups.get(group)?.hosts.values() ?? [])];
   if (!isHolding(host.phase)) return hosts;
   const own = Number(host.phase.slot.id);
   return hosts.filter(({ phase }) => !isHolding(phase) || Number(phase.slot.id) < own);
-}
-
-/** Agents of version 0.1.0 update `version` alone. */
-function greenSinceOf({ record: { running, version }, phase }: FleetHost): number {
-  if (running !== undefined && running.version === version) return running.since;
-  return phase.kind === 'done' ? phase.since : Number.POSITIVE_INFINITY;
 }
 
 function waits(message: string, until?: number): Block {
@@ -183,6 +191,6 @@ function downBlock(host: FleetHost): Block {
   const { health, phase, record } = host;
   const why = health.kind === 'red' && !isHolding(phase) ? ` (${health.why})` : '';
   const message = `in group ${record.group}, canary ${downSentence([host])}${why}`;
-  // A host that has left is removed without a person.
+  // A host that has left is removed automatically.
   return hasLeft(host) ? { kind: 'canary', message } : lasting('canary', message);
 }

@@ -29,17 +29,17 @@ export interface OwnCase extends Pick<GroupCase, 'fleet' | 'group' | 'now'> {
   readonly host: FleetHost;
 }
 
-/** What the canary says about an update. */
-export interface Trial {
-  /** For an update without a name: hosts that have asked until this time may go. */
+/** What the canaries have shown about one kind of update. */
+export interface CanaryResult {
+  /** For an unnamed update: requests made by this time have passed. */
   readonly coversUntil?: number | undefined;
-  /** The packages that hosts may install. */
+  /** The packages that have passed. */
   readonly packages?: ReadonlySet<string> | undefined;
-  /** Why other hosts wait. Undefined if the next of them may begin a trial. */
+  /** Why hosts with other updates wait. Undefined if the next of them may become the canary. */
   readonly block?: Block | undefined;
 }
 
 export interface HostCase extends GroupCase, OwnCase {
-  /** By version; undefined stands for updates without a new version. Hosts of a group share them while no record changes. */
-  readonly trials: Map<string | undefined, Trial>;
+  /** A cache that the hosts of a group share while no record changes. */
+  readonly canaryResults: Map<string, CanaryResult>;
 }

@@ -106,7 +106,7 @@ function firstOf(
   group: FleetGroup,
   what: Circumstances & Pick<Search, 'wake'> & { readonly blocks: readonly Block[] },
 ): Candidate | undefined {
-  const trials = new Map();
+  const canaryResults = new Map();
   const isClosed = what.blocks.length > 0;
   if (!what.blocks.every(isOfWindows)) return undefined;
   let best: Candidate | undefined;
@@ -125,7 +125,7 @@ function firstOf(
         // The hosts that follow are up, too, so they have no more room.
         break;
       }
-      const blocks = neighbourBlocks({ ...what, fleet, group, host, trials });
+      const blocks = neighbourBlocks({ ...what, fleet, group, host, canaryResults });
       for (const { until } of blocks) what.wake(until);
       if (blocks.length > 0) continue;
       const candidate = { group, host, one };
@@ -222,7 +222,7 @@ export function reasonsIn(fleet: Fleet, group: FleetGroup, what: Circumstances):
   const shared = sharedBlocks({ ...what, fleet, group });
   const queue = [...group.queues.values()].flatMap((one) => [...one]).sort(compareWaiting);
   const positions = new Map(queue.map(({ host }, at) => [host, at + 1]));
-  const trials = new Map();
+  const canaryResults = new Map();
   return {
     positionOf: ({ record }) => positions.get(record.id),
     whyNot(host) {
@@ -231,7 +231,11 @@ export function reasonsIn(fleet: Fleet, group: FleetGroup, what: Circumstances):
       const ignored = ignoredBy(host);
       // A red host does not count against itself.
       const known = host.health.kind === 'red' ? undefined : shared;
-      const blocks = blocksOf({ ...what, fleet, group, host, ignored, trials }, 'grant', known);
+      const blocks = blocksOf(
+        { ...what, fleet, group, host, ignored, canaryResults },
+        'grant',
+        known,
+      );
       const before = (positions.get(record.id) ?? 1) - 1;
       if (before > 0) {
         const message = `${before} ${before === 1 ? 'host is' : 'hosts are'} ahead of it in the queue`;

@@ -16,7 +16,7 @@ import { packagesText } from '../records/packages.ts';
 import { requestOf } from '../records/phases.ts';
 import { versionWord } from '../records/records.ts';
 import { type GroupPolicy, policyDefaults } from '../records/settings.ts';
-import { packagesOf } from '../records/stops.ts';
+import { isOnlyForNewKernel, packagesOf } from '../records/stops.ts';
 import { hostWord, loopTexts } from '../sentences.ts';
 import { obstacleOf } from '../steps/unknown-need.ts';
 import { stopCure, stopReason } from '../stop-text.ts';
@@ -39,8 +39,15 @@ export function quarantined({ host: { record }, group }: OwnCase): Block | undef
 }
 
 export function stoppedTarget(what: OwnCase): Block[] | undefined {
-  const target = requestOf(what.host.phase)?.target;
-  return target === undefined ? undefined : versionBlocks(what.fleet, target, timeZoneOf(what));
+  const { fleet, host } = what;
+  const target = requestOf(host.phase)?.target;
+  if (target === undefined) return undefined;
+  const isSpared =
+    target === host.record.version &&
+    host.alive?.knowsNewKernel === true &&
+    !fleet.pausedVersions.has(target) &&
+    isOnlyForNewKernel(fleet.versions.stopOf(target, 0));
+  return isSpared ? undefined : versionBlocks(fleet, target, timeZoneOf(what));
 }
 
 /** Blocks a host that would install a package with which other hosts have failed. */

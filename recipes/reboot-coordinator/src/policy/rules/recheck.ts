@@ -82,7 +82,10 @@ function reasonsAgainst(
   const group = fleet.group(host.record.group);
   // The agent asks the members of the store themselves.
   const known = { ...what, memberFault: undefined };
-  const blocks = blocksOf({ ...known, fleet, group, host, ignored, trials: new Map() }, 'verdict');
+  const blocks = blocksOf(
+    { ...known, fleet, group, host, ignored, canaryResults: new Map() },
+    'verdict',
+  );
   return blocks.map(({ message }) => message);
 }
 

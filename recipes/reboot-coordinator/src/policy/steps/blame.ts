@@ -2,15 +2,15 @@
 import { kernelsAmong, packagesText, updateName } from '../records/packages.ts';
 import { isHolding, isPastReboot, type RegisteredHost, slotOf } from '../records/phases.ts';
 import { policyDefaults } from '../records/settings.ts';
-import { isOlder } from './green-time.ts';
+import { isOlder } from './healthy-time.ts';
 import type { Step } from './step.ts';
 
 /** The host's agent has registered, possibly after a reboot. */
 export interface Started {
   readonly kind: 'started';
   readonly booted: string | undefined;
-  /** `requested`: an operator has requested a reboot, and may have done it by hand. */
-  readonly reboot: 'none' | 'planned' | 'requested' | 'unexplained';
+  /** `manual`: the host was shut down gracefully, or an operator has requested its reboot. */
+  readonly reboot: 'none' | 'planned' | 'manual' | 'unexplained';
   /** Set if the host uses trial boots. */
   readonly trialBoot?: { readonly failedKernel: string | undefined } | undefined;
 }
@@ -32,6 +32,8 @@ export interface EventContext {
 }
 
 type Blame = Step['failure'];
+
+const kernelFallback = { isFallback: true, isNewKernel: true };
 
 /** Returns the failure to record for an event, if any. */
 export function blame(
@@ -73,11 +75,11 @@ function inSlot(host: RegisteredHost, reason: string, at: number, only?: 'kernel
   const booted = bootedVersion(host);
   // A requested reboot into the same version brings no update that could be at fault.
   const isUpdate = phase.request.origin === 'source' || booted !== before;
-  const failure = { id, at, reason, version: isUpdate ? booted : undefined };
+  const isNewKernel = (booted !== undefined && booted !== before) || undefined;
+  const failure = { id, at, reason, version: isUpdate ? booted : undefined, isNewKernel };
   if (only === 'kernel') return { ...failure, packages: kernelsAmong(packages) };
   if (packages === undefined || packages.length === 0) return failure;
-  const version = booted && booted !== before ? booted : updateName(packages);
-  return { ...failure, packages, version };
+  return { ...failure, packages, version: isNewKernel ? booted : updateName(packages) };
 }
 
 /** Returns the version that the host has booted or tried to boot with its slot, if known. */
@@ -90,8 +92,11 @@ function bootedVersion({ phase, version }: RegisteredHost): string | undefined {
 
 function whileUnhealthy({ id, trying }: RegisteredHost, reason: string, at: number): Blame {
   if (trying?.redSince === undefined) return undefined;
-  const { forMs: _, redSince, ...update } = trying;
-  return { id: `red-${redSince}-${id}`, at, reason, ...update };
+  return { id: `red-${trying.redSince}-${id}`, at, reason, ...updateOf(trying) };
+}
+
+function updateOf({ version, packages, isNewKernel }: Update): Update {
+  return { version, packages, isNewKernel };
 }
 
 function afterRelease(host: RegisteredHost, isAlive: boolean, at: number): Blame {
@@ -108,17 +113,14 @@ function afterRelease(host: RegisteredHost, isAlive: boolean, at: number): Blame
 function afterRemoval(host: RegisteredHost, isAlive: boolean, at: number): Blame {
   const { id, name = id, trying, stoppedAt } = host;
   if (trying === undefined) return undefined;
-  const { forMs: _, redSince, ...update } = trying;
-  if (redSince !== undefined)
-    return whileUnhealthy(
-      host,
-      `${name} left the fleet while unhealthy during its canary period`,
-      at,
-    );
+  const unhealthy = `${name} left the fleet while unhealthy during its canary period`;
+  if (trying.redSince !== undefined) return whileUnhealthy(host, unhealthy, at);
   // An agent that shut down gracefully was not killed by the update.
-  if (isAlive || stoppedAt !== undefined) return undefined;
-  const reason = `${name} stopped responding during its canary period and was removed`;
-  return { id: `silent-${at}-${id}`, at, reason, ...update };
+  const isSilent = !isAlive && stoppedAt === undefined;
+  if (!isSilent && trying.isSuspect !== true) return undefined;
+  const what = isSilent ? 'stopped responding' : 'needed a reboot to recover';
+  const reason = `${name} ${what} during its canary period and was removed`;
+  return { id: `silent-${at}-${id}`, at, reason, ...updateOf(trying) };
 }
 
 function afterDowngrade({ id }: RegisteredHost, packages: readonly string[], at: number): Blame {
@@ -136,7 +138,7 @@ function afterStart(host: RegisteredHost, event: Started, at: number): Blame {
   // An operator has released the slot, so no verification will report the failed trial.
   if (failedKernel && slot === undefined && reboot !== 'none') {
     const reason = `it failed to boot ${failedKernel}`;
-    return { id: `trial-${at}-${id}`, at, reason, version: failedKernel, isFallback: true };
+    return { id: `trial-${at}-${id}`, at, reason, version: failedKernel, ...kernelFallback };
   }
   // A crash during a trial ends in the previous kernel, which the verification reports.
   if (trialBoot !== undefined && slot !== undefined && slot.version !== version) return undefined;
@@ -147,7 +149,7 @@ function afterStart(host: RegisteredHost, event: Started, at: number): Blame {
   if (isOlder(host, booted, version) && [undefined, booted, version].includes(target)) {
     const reason = `it was rolled back to ${booted}`;
     const packages = kernelsAmong(update.packages);
-    return { id: `rollback-${at}-${id}`, at, reason, version, packages, isFallback: true };
+    return { id: `rollback-${at}-${id}`, at, reason, version, packages, ...kernelFallback };
   }
   // Whoever boots a new version has done so on purpose.
   const isNew = booted !== version && !earlier.some((one) => one.version === booted);
@@ -156,19 +158,22 @@ function afterStart(host: RegisteredHost, event: Started, at: number): Blame {
   return { id: `crash-${at}-${id}`, at, reason, ...update, isCrash: true };
 }
 
-type Update = Pick<NonNullable<Blame>, 'version' | 'packages'>;
+type Update = Pick<NonNullable<Blame>, 'version' | 'packages' | 'isNewKernel'>;
 
 /** Returns the update that the host is testing, or for which it has rebooted in the past week. */
-function recentUpdate(host: RegisteredHost, at: number): Update | undefined {
+export function recentUpdate(host: RegisteredHost, at: number): Update | undefined {
   const { version, phase, trying, updatedAt, installed } = host;
-  if (trying !== undefined) {
-    const { forMs: _, redSince: __, ...update } = trying;
-    return update;
+  if (trying !== undefined) return updateOf(trying);
+  const slot = slotOf(phase);
+  if (isPastReboot(phase)) {
+    const isNewKernel = version !== slot?.version || undefined;
+    return isRecent(phase.since, at)
+      ? { version, packages: slot?.installed, isNewKernel }
+      : undefined;
   }
-  if (isPastReboot(phase))
-    return isRecent(phase.since, at) ? { version, packages: slotOf(phase)?.installed } : undefined;
   if (updatedAt === undefined || !isRecent(updatedAt, at)) return undefined;
-  return { version, packages: installed?.at === updatedAt ? installed.packages : undefined };
+  const packages = installed?.at === updatedAt ? installed.packages : undefined;
+  return { version, packages, isNewKernel: host.kernelChangedAt === updatedAt || undefined };
 }
 
 /** Returns the packages of the host's last installation, if that was in the past week. */

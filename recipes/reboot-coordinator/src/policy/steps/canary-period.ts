@@ -4,8 +4,8 @@
  */
 import { packagesMax, updateName } from '../records/packages.ts';
 import type { Holding, RegisteredHost } from '../records/phases.ts';
-import { blame } from './blame.ts';
-import { isOlder } from './green-time.ts';
+import { blame, recentUpdate } from './blame.ts';
+import { isOlder, withTimeLost } from './healthy-time.ts';
 import type { Step } from './step.ts';
 
 export interface NewBoot {
@@ -21,7 +21,7 @@ export interface NewBoot {
 export function withCanaryPeriod(
   host: RegisteredHost,
   { slot, request }: Holding,
-  { version: running, canaryForMs: forMs }: NewBoot,
+  { version: running, bootId, canaryForMs: forMs }: NewBoot,
 ): RegisteredHost {
   const earlier = host.trying;
   const isNewVersion = running !== slot.version;
@@ -33,8 +33,20 @@ export function withCanaryPeriod(
   const all = new Set([...(slot.installed ?? []), ...(earlier?.packages ?? [])]);
   const packages = all.size === 0 ? undefined : [...all].slice(0, packagesMax);
   const name = earlier?.version ?? (packages === undefined ? running : updateName(packages));
-  const trying = { version: isNewVersion ? running : name, packages, forMs };
+  // After another reboot, a library that nothing names could be the cause of a failure.
+  const isNewKernel = isNewVersion || (bootId === slot.bootId && earlier?.isNewKernel) || undefined;
+  const trying = { version: isNewVersion ? running : name, packages, isNewKernel, forMs };
   return { ...host, trying, services: slot.services };
+}
+
+/** A manual reboot counts against a recent update only if the host does not come back healthy. */
+export function withProbation(host: RegisteredHost, at: number): RegisteredHost {
+  const { trying } = host;
+  if (trying?.redSince !== undefined)
+    return { ...host, trying: { ...trying, redSince: undefined, isSuspect: true } };
+  const update = trying === undefined ? recentUpdate(host, at) : undefined;
+  const version = update?.version;
+  return version === undefined ? host : { ...host, trying: { ...update, version, forMs: 0 } };
 }
 
 /** Notes since when the checks fail in the canary time; undefined if they pass, or blame no update. */
@@ -72,7 +84,12 @@ export function canaryChecked(host: RegisteredHost, check: CanaryCheck): Step | 
   if (at < redSince + verifyWithinMs) return undefined;
   const reason = `its checks kept failing during its canary period: ${fault}`;
   const failure = blame(host, { kind: 'unhealthy', reason }, { at });
-  return { host: { ...host, trying: undefined }, kind: 'failed', reason, failure };
+  return {
+    host: { ...withTimeLost(host, at), trying: undefined },
+    kind: 'failed',
+    reason,
+    failure,
+  };
 }
 
 /** Returns since when the host has been green with its last update. */

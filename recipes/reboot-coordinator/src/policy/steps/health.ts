@@ -9,7 +9,13 @@ import {
   type RegisteredHost,
 } from '../records/phases.ts';
 import { withRedSince } from './canary-period.ts';
-import { greenSince, withTimeLost } from './green-time.ts';
+import {
+  isClockPaused,
+  withClockPaused,
+  withClockRestarted,
+  withClockResumed,
+  withTimeLost,
+} from './healthy-time.ts';
 import type { Step } from './step.ts';
 
 export interface CheckRun {
@@ -32,12 +38,15 @@ export function fit(
   const { health } = host;
   if (found === undefined) {
     const isUnbroken = 'session' in health && (health.session === session || wasGreen);
-    return {
-      host: { ...(isUnbroken ? host : greenSince(host, at)), health: { kind: 'green', session } },
-    };
+    const next =
+      isUnbroken || isClockPaused(host) ? withClockResumed(host, at) : withClockRestarted(host, at);
+    return { host: { ...next, health: { kind: 'green', session } } };
   }
   const since = (health.kind === 'red' ? health.since : undefined) ?? at;
-  return { host: { ...withTimeLost(host, at), health: red(found, since, unasked(health)) } };
+  // An outage that starts at the load balancer is routine work, even if the service restarts during it.
+  const isRoutine = isClockPaused(host) || (found.cause !== 'check' && 'session' in health);
+  const next = isRoutine ? withClockPaused(host, at) : withTimeLost(host, at);
+  return { host: { ...next, health: red(found, since, unasked(health)) } };
 }
 
 /** Shows why a host with a slot does not serve; undefined if it does. */

@@ -5,7 +5,8 @@ import type { Labels } from '../records/labels.ts';
 import { isHolding, type RegisteredHost, slotOf } from '../records/phases.ts';
 import type { HostRecord, RefusedMachine } from '../records/records.ts';
 import { blame, type EventContext, type Started } from './blame.ts';
-import { greenSince, withTimeLost, withVersion } from './green-time.ts';
+import { withProbation } from './canary-period.ts';
+import { withClockPaused, withClockRestarted, withTimeLost, withVersion } from './healthy-time.ts';
 import type { Step } from './step.ts';
 
 /** The properties that a host reports when it registers. */
@@ -29,6 +30,8 @@ export interface HostFacts {
 export interface StartContext extends Pick<EventContext, 'isPaused'>, Pick<Started, 'trialBoot'> {
   /** Whether an operator has requested a reboot of the host. */
   readonly isRequested?: boolean | undefined;
+  /** See `MachineFacts`. */
+  readonly wasStoppedCleanly?: boolean | undefined;
 }
 
 /** systemd fills an empty /etc/machine-id from the file of D-Bus. */
@@ -53,11 +56,11 @@ export function registered(
   host: RegisteredHost | undefined,
   { bootedAt, ...facts }: HostFacts,
   at: number,
-  { isPaused, isRequested, trialBoot }: StartContext = {},
+  { isPaused, isRequested, wasStoppedCleanly, trialBoot }: StartContext = {},
 ): Step {
   if (host === undefined) {
     const phase = { kind: 'idle', since: at, lastFailure: undefined } as const;
-    return { host: greenSince({ ...facts, phase, health: { kind: 'unproven' } }, at) };
+    return { host: withClockRestarted({ ...facts, phase, health: { kind: 'unproven' } }, at) };
   }
   const why = whyOther(host, facts, bootedAt);
   if (why !== undefined) {
@@ -86,13 +89,17 @@ export function registered(
   const hasRebooted = host.bootId !== undefined && bootId !== host.bootId;
   // A second boot during the soak is none that the slot was granted for.
   const isPlanned = isHolding(host.phase) && !['granted', 'verifying'].includes(host.phase.kind);
-  const unplanned = isRequested ? 'requested' : 'unexplained';
+  const isOrderly =
+    (wasStoppedCleanly === true || stoppedAt !== undefined) && version === host.version;
+  const unplanned = isRequested || isOrderly ? 'manual' : 'unexplained';
   const reboot = hasRebooted ? (isPlanned ? 'planned' : unplanned) : 'none';
   const event = { kind: 'started', booted: version, reboot, trialBoot } as const;
   const failure = blame(host, event, { at, isPaused });
   if (!hasRebooted || isPlanned) return { host: withVersion(next, version, at), failure };
+  const isResting = !isHolding(host.phase);
+  const back = isOrderly && isResting ? withProbation(next, at) : withTimeLost(next, at);
   return {
-    host: withVersion(withTimeLost(next, at), version, at),
+    host: withVersion(back, version, at),
     kind: 'unplanned reboot',
     reason: 'its boot ID changed',
     failure,
@@ -134,7 +141,9 @@ export function agentStopped(
   at: number,
   isLeaving: boolean,
 ): Step | undefined {
-  if (isHolding(host.phase) || (!isLeaving && host.trying === undefined)) return undefined;
-  const stoppedAt = host.trying === undefined ? undefined : at;
-  return { host: { ...host, stoppedAt, leftAt: isLeaving ? at : undefined } };
+  const isTesting = (host.trying ?? host.retesting) !== undefined;
+  if (isHolding(host.phase) || (!isLeaving && !isTesting)) return undefined;
+  const stoppedAt = isTesting ? at : undefined;
+  const paused = host.health.kind === 'green' ? withClockPaused(host, at) : host;
+  return { host: { ...paused, stoppedAt, leftAt: isLeaving ? at : undefined } };
 }

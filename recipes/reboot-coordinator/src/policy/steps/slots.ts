@@ -22,8 +22,8 @@ import type { Grant, Verdict } from '../records/records.ts';
 import { policyDefaults } from '../records/settings.ts';
 import { blame, type EventContext } from './blame.ts';
 import { type NewBoot, withCanaryPeriod } from './canary-period.ts';
-import { greenSince, withTimeKept, withTimeLost, withVersion } from './green-time.ts';
 import { unasked, withProof } from './health.ts';
+import { withClockRestarted, withClockResumed, withTimeLost, withVersion } from './healthy-time.ts';
 import { repeatsAfter } from './requests.ts';
 import type { Step } from './step.ts';
 
@@ -80,8 +80,7 @@ export function draining(
     ...(backends.length > 0 && { backends }),
   };
   const next = moved({ ...phase, slot }, { kind: 'draining', wait: undefined }, at);
-  const kept = slot.wasRed ? host : withTimeKept(host, slot.at);
-  return { host: { ...kept, phase: next }, kind: 'draining' };
+  return { host: { ...host, phase: next }, kind: 'draining' };
 }
 
 /** Shows for what the drain waits. */
@@ -234,9 +233,11 @@ export function finished(host: RegisteredHost, grant: string, at: number): Step 
   const updatedAt = isUpdated && !isInPlace ? at : host.updatedAt;
   const packages = phase.lastFailure === undefined ? slot.installed : undefined;
   const last = packages === undefined ? host.installed : { at, packages };
-  const next = { ...host, phase, updatedAt, installed: last, repeats: repeatsAfter(host, was, at) };
-  // An installation without a reboot leaves the green time of the running kernel as it is.
-  const done = isInPlace ? next : greenSince(next, at);
+  const kernelChangedAt = host.version === slot.version ? host.kernelChangedAt : updatedAt;
+  const repeats = repeatsAfter(host, was, at);
+  const next = { ...host, phase, updatedAt, kernelChangedAt, installed: last, repeats };
+  // An installation without a reboot keeps the running kernel's healthy time.
+  const done = isInPlace ? withClockResumed(next, at) : withClockRestarted(next, at);
   return { host: done, kind: 'done', releases: was.slot, endsOrder: host.via !== 'agent' };
 }
 
@@ -263,7 +264,11 @@ export function failed(host: RegisteredHost, what: Failed): Step {
     ? { kind: 'failed', since: at, failure }
     : moved(was, { kind: 'broken', failure }, at);
   return {
-    host: { ...(isInService ? greenSince(host, at) : withTimeLost(host, at)), phase, trying },
+    host: {
+      ...(isInService ? withClockRestarted(host, at) : withTimeLost(host, at)),
+      phase,
+      trying,
+    },
     kind: 'failed',
     reason,
     failure: counted,

@@ -65,9 +65,11 @@ export function doubted(
 ): Step | undefined {
   const { unknownNeed: was, ...rest } = host;
   if (doubt === undefined) return was && { host: rest };
-  const { cause } = doubt;
+  const { cause, skipped } = doubt;
   const why = doubt.why.slice(0, 500);
   const isSameCause = was !== undefined && was.cause === cause;
-  if (isSameCause && was.why === why) return undefined;
-  return { host: { ...rest, unknownNeed: { since: isSameCause ? was.since : at, why, cause } } };
+  if (isSameCause && was.why === why && String(was.skipped) === String(skipped)) return undefined;
+  return {
+    host: { ...rest, unknownNeed: { since: isSameCause ? was.since : at, why, cause, skipped } },
+  };
 }

@@ -1,0 +1,26 @@
+import { packagesMax } from '../policy/records/packages.ts';
+import type { RegisteredHost } from '../policy/records/phases.ts';
+import type { Step } from '../policy/steps/step.ts';
+import type { AgentContext } from './context.ts';
+
+/** Records which blocked packages from its own failures the host still has. The coordinator releases them if the host stays healthy. */
+export async function noteRetesting(
+  blocked: readonly string[],
+  context: AgentContext,
+): Promise<void> {
+  const { record, settings, store, until } = context;
+  const candidates = [...new Set(blocked)].sort().slice(0, packagesMax);
+  const found =
+    candidates.length === 0
+      ? []
+      : await settings.host.installer?.installedAmong?.(candidates, until);
+  const packages = found ?? [];
+  const change = (host: RegisteredHost): Step | undefined => {
+    const { packages: known = [], since } = host.retesting ?? {};
+    if (String(known) === String(packages)) return undefined;
+    const isSubset = since !== undefined && packages.every((one) => known.includes(one));
+    const retesting = { packages, since: isSubset ? since : store.clock.now() };
+    return { host: { ...host, retesting: packages.length === 0 ? undefined : retesting } };
+  };
+  if (!until.aborted && record.latest && change(record.latest)) await record.change(change);
+}

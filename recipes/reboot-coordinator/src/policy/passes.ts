@@ -1,0 +1,107 @@
+/**
+ * The updates that have passed their canary period in a group. A pass is due as soon as a host has
+ * been healthy for long enough. The coordinator then records it, so that it outlasts that host's
+ * later updates, outages and removal.
+ */
+import type { FleetGroup } from './fleet-group.ts';
+import { type FleetHost, useOf } from './fleet-host.ts';
+import type { FleetState } from './fleet-state.ts';
+import type { FailureRecord, Pass } from './records/records.ts';
+import { policyDefaults } from './records/settings.ts';
+import { isClockPaused } from './steps/healthy-time.ts';
+
+/** Bounds the size of a group's record. Hosts that still run an update keep vouching for it. */
+const passesMax = 30;
+
+/** Returns the lengths of the canary periods for which the hosts of this group test updates, shortest first. */
+export function periodsOf({ groups }: FleetState, name: string): number[] {
+  const periods = [...groups.values()].flatMap(({ name: follower, policy }) =>
+    policy?.canary !== undefined && (policy.canary === name || follower === name)
+      ? [policy.canaryForMs ?? policyDefaults.canaryForMs]
+      : [],
+  );
+  return [...new Set(periods)].sort((a, b) => a - b);
+}
+
+/** Returns how long a host has been healthy with an update that it got at this time; undefined if it is down. */
+export function healthyMsOf(host: FleetHost, updatedAt: number, now: number): number | undefined {
+  const since = healthySince(host);
+  return since === undefined ? undefined : now - Math.max(since, updatedAt);
+}
+
+function healthySince(host: FleetHost): number | undefined {
+  const { record, phase } = host;
+  const use = useOf(host);
+  if ((use !== 'up' && use !== 'asked') || isClockPaused(record)) return undefined;
+  if (record.running !== undefined && record.running.version === record.version)
+    return record.running.since;
+  // Agents of version 0.1.0 update `version` alone.
+  return phase.kind === 'done' ? phase.since : undefined;
+}
+
+/** Returns each update that a host can vouch for, with its healthy time so far. */
+function evidenceOf(host: FleetHost, now: number): Pass[] {
+  const { version, updatedAt, installed, retesting, earlier = [] } = host.record;
+  // Agents up to 1.3 keep the healthy time of previous boots themselves.
+  const evidence: Pass[] = earlier
+    .filter(({ ms }) => ms > 0)
+    .map((one) => ({ version: one.version, updatedAt: 0, healthyMs: one.ms }));
+  const since = healthySince(host);
+  if (since === undefined) return evidence;
+  const add = (update: Pick<Pass, 'version' | 'packages'>, at: number): void => {
+    evidence.push({ ...update, updatedAt: at, healthyMs: now - Math.max(since, at) });
+  };
+  if (version !== undefined) add({ version }, since);
+  if (updatedAt !== undefined) add({}, updatedAt);
+  if (installed !== undefined) add({ packages: installed.packages }, installed.at);
+  if (retesting !== undefined) add({ packages: retesting.packages }, retesting.since);
+  return evidence;
+}
+
+function contradicts({ at, version, packages }: FailureRecord, pass: Pass): boolean {
+  if (at < pass.updatedAt || version === undefined) return false;
+  if (pass.packages !== undefined) return pass.packages.some((one) => packages?.includes(one));
+  return pass.version === undefined || pass.version === version;
+}
+
+export interface Passes {
+  /** The recorded passes that still stand, and those that are due. Newest first. */
+  readonly all: readonly Pass[];
+  /** What the group's record should hold; undefined if it is up to date. */
+  readonly toRecord: readonly Pass[] | undefined;
+  /** When the next pass is due if no record changes. */
+  readonly nextAt: number;
+}
+
+export function passesOf(fleet: FleetState, group: FleetGroup, now: number): Passes {
+  const periods = periodsOf(fleet, group.name);
+  const reached = ({ healthyMs }: Pass): number => periods.filter((ms) => ms <= healthyMs).length;
+  const best = new Map<string, Pass>();
+  const offer = (pass: Pass): void => {
+    // Only the latest unnamed update of each period matters, because it covers all earlier requests.
+    const name = pass.version ?? pass.packages?.join(' ');
+    const key = name ?? ` ${reached(pass)}`;
+    const was = best.get(key);
+    const measure = (one: Pass): number => (name === undefined ? one.updatedAt : reached(one));
+    if (was === undefined || measure(pass) > measure(was)) best.set(key, pass);
+  };
+  const failures = [...group.failures.values()];
+  for (const pass of group.passes) if (!failures.some((one) => contradicts(one, pass))) offer(pass);
+  let nextAt = Number.POSITIVE_INFINITY;
+  for (const host of periods.length === 0 ? [] : group.hosts.values()) {
+    for (const pass of evidenceOf(host, now)) {
+      const count = reached(pass);
+      if (count > 0) offer(pass);
+      if (pass.updatedAt > 0)
+        nextAt = Math.min(nextAt, now + (periods[count] ?? Infinity) - pass.healthyMs);
+    }
+  }
+  const all = [...best.values()].sort((a, b) => b.updatedAt - a.updatedAt);
+  const kept = all.slice(0, passesMax);
+  const summary = (passes: readonly Pass[]): string =>
+    passes
+      .map((one) => `${one.updatedAt} ${reached(one)} ${one.version ?? one.packages}`)
+      .sort()
+      .join();
+  return { all, toRecord: summary(kept) === summary(group.passes) ? undefined : kept, nextAt };
+}
