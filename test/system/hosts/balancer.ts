@@ -57,6 +57,10 @@ export async function serverStates(balancer = outside): Promise<Map<string, stri
   return new Map(fields.map((row) => [row[1] ?? '', stateOf(row.slice(17))]));
 }
 
+export async function setServerState({ name }: Guest, state: 'maint' | 'ready'): Promise<void> {
+  await connect(9999, outside).end(`set server web/${name} state ${state}\n`).toArray();
+}
+
 export class Requests {
   count = 0;
   /** The status or the error of each request that has failed. */

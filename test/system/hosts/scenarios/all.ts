@@ -5,6 +5,7 @@ import { brokenSshd, correctedKernel, missingModule, replacedLibrary } from './b
 import { behindCaddy } from './behind-caddy.ts';
 import { failedUpdates, updateInSlot } from './installations.ts';
 import { rollout } from './rollout.ts';
+import { routineMonth } from './routine-month.ts';
 import { threeMembers } from './three-members.ts';
 import { threeSteps } from './three-steps.ts';
 import { badKernels, failingService, powerCuts } from './trial-boots.ts';
@@ -13,6 +14,7 @@ import { pausedVersion, slowDpkg, upgradedAgent } from './updates.ts';
 /** Scenarios start in this order: the longest first, so that no core is idle at the end. */
 export const scenarios: Readonly<Record<PlatformName, readonly Scenario[]>> = {
   containers: [
+    routineMonth,
     threeMembers,
     threeSteps,
     behindCaddy,
