@@ -9,7 +9,7 @@ import { assertNoFailedRequest, type Scenario, untilPatched } from '../scenario.
 const [installed, running, libc] = ['/etc/installed-kernel', '/run/kernel', '/run/libc-replaced'];
 
 const agentOptions = [
-  `--version-command 'cat ${running}' --target-command 'cat ${installed}'`,
+  `-- --version-command 'cat ${running}' --target-command 'cat ${installed}'`,
   `--source 'command:test -e ${libc} || ! cmp -s ${installed} ${running}'`,
   '--poll 3s --verify-within 20s',
 ].join(' ');
