@@ -12,7 +12,7 @@ import { belowRoot } from '../host/below-root.ts';
 import { runProgram } from '../host/shell-command.ts';
 import { readSmallFile, writeSmallFile } from '../host/small-file.ts';
 import { compareLikeDpkg, compareLikeRpm } from '../host/version-order.ts';
-import { listBytesMax } from './package-system.ts';
+import { listBytesMax, packageName } from './package-system.ts';
 
 interface Database {
   readonly folder: string;
@@ -82,12 +82,20 @@ export class InstalledVersions {
   async note(packages: readonly string[], signal: AbortSignal): Promise<void> {
     const installed = await this.#installed(signal);
     const notes = packages.flatMap((listed): Note[] => {
-      const found = installed?.get(nameOf(listed));
+      const found = installed?.get(packageName(listed));
       return found ? [{ listed, version: found.version, at: Date.now(), state: 'present' }] : [];
     });
     if (notes.length === 0) return;
     const earlier = (await this.#read()).filter(({ listed }) => !packages.includes(listed));
     await this.#write([...earlier, ...notes]);
+  }
+
+  /** Returns the packages of which the host has an older version; undefined if no database answers. */
+  async missingAmong(
+    packages: readonly string[],
+    signal: AbortSignal,
+  ): Promise<string[] | undefined> {
+    return this.#filter(packages, isOlder, signal);
   }
 
   /** See `Installer.reportRollbacks`. */
@@ -100,7 +108,7 @@ export class InstalledVersions {
     if (installed === undefined) return;
     const [downgraded, removed, kept]: [string[], string[], Note[]] = [[], [], []];
     for (const note of notes) {
-      const now = installed.get(nameOf(note.listed));
+      const now = installed.get(packageName(note.listed));
       if (now !== undefined && isOlder(now, note.version)) downgraded.push(note.listed);
       else if (note.state === 'gone' || now?.version === note.version) kept.push(note);
       else {
@@ -112,6 +120,19 @@ export class InstalledVersions {
       return;
     // On a full disk, the next look reports the packages again.
     await this.#write(kept).catch(() => {});
+  }
+
+  async #filter(
+    packages: readonly string[],
+    matches: (found: Installed, version: string) => boolean,
+    signal: AbortSignal,
+  ): Promise<string[] | undefined> {
+    const installed = await this.#installed(signal);
+    if (installed === undefined) return undefined;
+    return packages.filter((one) => {
+      const found = installed.get(packageName(one));
+      return found !== undefined && matches(found, one.slice(one.indexOf('=') + 1));
+    });
   }
 
   async #read(): Promise<Note[]> {
@@ -163,10 +184,6 @@ export class InstalledVersions {
     }
     return undefined;
   }
-}
-
-function nameOf(one: string): string {
-  return one.slice(0, one.indexOf('='));
 }
 
 function wordsOf(text: string): string[][] {

@@ -7,7 +7,11 @@ import { installCommand } from './install-command.ts';
 import { LinuxInstaller } from './linux-installer.ts';
 
 const facts = { id: 'a', group: 'web', grant: '7', reason: '', packages: ['nginx=2'] };
-const versions = { note: async () => {}, reportRollbacks: async () => {} };
+const versions = {
+  note: async () => {},
+  reportRollbacks: async () => {},
+  missingAmong: async () => [],
+};
 const onLinux = { skip: process.platform !== 'linux' && 'the agent needs Linux' };
 
 /** Returns the installer of an agent that has just started in this boot. */

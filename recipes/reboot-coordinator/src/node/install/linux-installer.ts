@@ -19,7 +19,7 @@ import type { PackageSystem } from './package-system.ts';
 export interface InstallerOptions {
   readonly system: PackageSystem;
   readonly job: Pick<DetachedJob, 'run' | 'isRunning'>;
-  readonly versions: Pick<InstalledVersions, 'note' | 'reportRollbacks'>;
+  readonly versions: Pick<InstalledVersions, 'note' | 'reportRollbacks' | 'missingAmong'>;
   readonly root: string;
   readonly env: NodeJS.ProcessEnv;
   /** Returns whether needrestart is to restart the services after an installation. */
@@ -102,7 +102,7 @@ export class LinuxInstaller implements Installer {
     this.#listed = undefined;
     try {
       const stopped = this.#stopped;
-      const { words, env: own } = await system.installation(stopped, signal);
+      const { words, env: own } = await system.installation(packages, stopped);
       // The restart is part of the job, because it may end the agent.
       const afterSuccess = (await restartsServices?.()) ? restartServices : undefined;
       const program = { words, env: { ...env, ...own }, afterSuccess };
@@ -111,7 +111,8 @@ export class LinuxInstaller implements Installer {
       if (end === undefined) return { isDone: false, why: 'aborted', hasBegun: true };
       this.#ownChangeAt = await system.changedAt();
       await versions.note(packages, signal);
-      return await system.resultOf(end, { packages, stopped }, signal);
+      const missing = await versions.missingAmong(packages, signal);
+      return await system.resultOf(end, { missing, stopped }, signal);
     } catch (error) {
       return { isDone: false, why: (error as Error).message, hasBegun: false };
     }

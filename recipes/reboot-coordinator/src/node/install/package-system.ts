@@ -1,9 +1,10 @@
 import type { InstallResult, PendingUpdates } from '../../agent/host.ts';
 import type { Job, JobEnd } from './detached-job.ts';
 
-/** What an installation was to bring, and what to leave out, each as `name=version`. */
-export interface Selection {
-  readonly packages: readonly string[];
+/** The state of the packages after an installation, each as `name=version`. */
+export interface Outcome {
+  /** The requested packages of which the host still has an older version; undefined if unknown. */
+  readonly missing: readonly string[] | undefined;
   readonly stopped: readonly string[];
 }
 
@@ -17,14 +18,19 @@ export interface PackageSystem {
   changedAt(): Promise<number>;
   /** Downloads the updates. Leaves out the stopped packages, each as `name=version`, if it can. */
   list(stopped: readonly string[], signal: AbortSignal): Promise<PendingUpdates>;
-  /** Returns the program that installs them, and its additional variables. @throws Error */
-  installation(stopped: readonly string[], signal: AbortSignal): Promise<Job>;
-  resultOf(end: JobEnd, selection: Selection, signal: AbortSignal): Promise<InstallResult>;
+  /** Returns the program that installs the listed packages, and its additional variables. @throws Error */
+  installation(packages: readonly string[], stopped: readonly string[]): Promise<Job>;
+  resultOf(end: JobEnd, outcome: Outcome, signal: AbortSignal): Promise<InstallResult>;
 }
 
 /** A download may take long. */
 export const listMsMax = 30 * 60_000;
 export const listBytesMax = 4 * 1024 * 1024;
+
+/** Returns the first part of `name=version`. */
+export function packageName(one: string): string {
+  return one.slice(0, one.indexOf('='));
+}
 
 export function endText({ code, lastWords }: JobEnd): string {
   return `${code === undefined ? 'it was killed' : `exit code ${code}`}: ${lastWords}`;

@@ -1,0 +1,67 @@
+/** Each case begins with version 1.0 of `lib` and `shop` installed. */
+import assert from 'node:assert/strict';
+import type { Rollbacks } from '../../../../recipes/reboot-coordinator/src/agent/host.ts';
+import { type AptHost, signal } from './apt-host.ts';
+
+export const cases: Readonly<Record<string, (host: AptHost) => Promise<void>>> = {
+  async 'a blocked version is not installed under the name of a newer one in another origin'(host) {
+    host.blocked = ['shop=1.1'];
+    host.publish('security', 'shop=1.1');
+    host.publish('updates', 'shop=1.2');
+    const { packages, skipped } = await host.pending();
+    assert.deepEqual(packages, []);
+    assert.deepEqual(skipped, ['shop=1.1']);
+  },
+
+  async 'successive security updates are named correctly while another origin is ahead'(host) {
+    host.publish('updates', 'lib=1.5');
+    for (const lib of ['lib=1.1', 'lib=1.2']) {
+      host.publish('security', lib);
+      assert.deepEqual(await host.update(), { listed: [lib], installed: [lib, 'shop=1.0'] });
+    }
+    assert.deepEqual((await host.pending()).packages, []);
+    const reports: Rollbacks[] = [];
+    await host.installer.reportRollbacks?.(async (found) => reports.push(found) > 0, signal);
+    assert.deepEqual(reports, [{ downgraded: [], removed: ['lib=1.1'] }]);
+  },
+
+  async 'other updates are installed while a blocked version has a successor in another origin'(
+    host,
+  ) {
+    host.blocked = ['shop=1.1'];
+    host.publish('security', 'shop=1.1', 'lib=1.1');
+    host.publish('updates', 'shop=1.2');
+    assert.deepEqual(await host.update(), {
+      listed: ['lib=1.1'],
+      installed: ['lib=1.1', 'shop=1.0'],
+    });
+    host.publish('security', 'shop=1.2');
+    assert.deepEqual(await host.update(), {
+      listed: ['shop=1.2'],
+      installed: ['lib=1.1', 'shop=1.2'],
+    });
+  },
+
+  async 'a blocked version in an origin that is not allowed holds nothing back'(host) {
+    host.blocked = ['lib=1.5'];
+    host.publish('security', 'lib=1.1');
+    host.publish('updates', 'lib=1.5');
+    assert.deepEqual(await host.update(), {
+      listed: ['lib=1.1'],
+      installed: ['lib=1.1', 'shop=1.0'],
+    });
+  },
+
+  async 'an update waits for its blocked dependency, whether or not that is installed'(host) {
+    const shop = 'shop=1:2.0~rc1+b1';
+    host.blocked = ['lib=1.1'];
+    host.publish('security', shop, 'lib=1.1');
+    for (const script of ['true', 'dpkg --purge lib']) {
+      host.run(script);
+      const { packages, skipped } = await host.pending();
+      assert.deepEqual({ packages, skipped }, { packages: [], skipped: ['lib=1.1'] });
+    }
+    host.publish('security', shop, 'lib=1.2');
+    assert.deepEqual(await host.update(), { listed: [shop], installed: ['lib=1.2', shop] });
+  },
+};
