@@ -38,6 +38,29 @@ test('services that run replaced code ask for a reboot, and are listed once for 
   assert.deepEqual(await host.needsReboot(t.signal), { needed: 'no' });
 });
 
+const sessions: Record<string, [lines: string[], isNeeded: boolean]> = {
+  'a user service on Debian 12': [['app @ user manager service'], true],
+  'a user service on Debian 13': [['app @ user service'], true],
+  'a rootless container on Debian 13': [['app @ user manager'], true],
+  'a login of a lingering user': [['app @ session #4', 'app @ /dev/pts/0'], false],
+  'the user manager of a login': [['root @ session #4', 'root @ user manager service'], false],
+};
+
+for (const [what, [lines, isNeeded]] of Object.entries(sessions)) {
+  test(`${what} with replaced code needs ${isNeeded ? 'a' : 'no'} reboot`, async (t) => {
+    const { root, updated, system } = debian(t);
+    const output = ['VER: 3.6', ...lines.map((line) => `SESS: ${line}`)];
+    root.program('needrestart', output.map((line) => `echo 'NEEDRESTART-${line}'`).join('\n'));
+    root.write('var/lib/systemd/linger/app');
+    updated(5);
+    const reason = "services run replaced code: app's user services";
+    assert.deepEqual(
+      await new LinuxHost(system).needsReboot(t.signal),
+      isNeeded ? { needed: 'yes', reason } : { needed: 'no' },
+    );
+  });
+}
+
 test('without an update since the boot, needrestart asks for no second reboot', async (t) => {
   const { finds, updated, system } = debian(t);
   finds('always.service');

@@ -1,6 +1,6 @@
 /** needrestart finds the services that still run a program or a library that an update has replaced. */
 import type { Need } from '../../agent/host.ts';
-import { hasPath } from './host-files.ts';
+import { hasPath, namesIn } from './host-files.ts';
 import { isSinceBoot, packageObstacle, packagesChangedAt } from './packages.ts';
 import { namesText } from './sentence.ts';
 import { failureOf, isOnPath, runProgram } from './shell-command.ts';
@@ -53,7 +53,22 @@ async function askNeedrestart(context: SourceContext): Promise<Need> {
   if (end.code !== 0 || !/^NEEDRESTART-VER:/m.test(end.output))
     return { needed: 'unknown', why: `needrestart: ${failureOf(end)}` };
   const listed = end.output.match(/(?<=^NEEDRESTART-SVC: )\S+/gm) ?? [];
-  const names = listed.filter((name) => !ownUnits.includes(name));
+  const names = [
+    ...listed.filter((name) => !ownUnits.includes(name)),
+    ...(await userServicesIn(end.output, context.root)),
+  ];
   if (names.length === 0) return { needed: 'no' };
   return { needed: 'yes', reason: `services run replaced code: ${namesText(names)}` };
+}
+
+/**
+ * needrestart lists services under `systemd --user` as sessions: "user manager service" in 3.6, and
+ * "user service" or "user manager" in 3.11. Every login starts such a manager, so only those of
+ * lingering users count; the others end at logout.
+ */
+async function userServicesIn(output: string, root: string): Promise<string[]> {
+  const users: readonly string[] =
+    output.match(/(?<=^NEEDRESTART-SESS: ).+(?= @ user (?:manager|service))/gm) ?? [];
+  const lingering = await namesIn(root, '/var/lib/systemd/linger');
+  return lingering.filter((user) => users.includes(user)).map((user) => `${user}'s user services`);
 }
