@@ -135,6 +135,23 @@ test('the installer waits until others have left the package manager alone, but 
   assert.equal(await installer.obstacle(), undefined, 'no script outlasts a boot');
 });
 
+test('a wait that ends in the middle of a poll is still reported as a wait, once', async (t) => {
+  const root = new FakeRoot(t);
+  root.write('proc/uptime', '3600.00 0.00\n');
+  let changedAt = Date.now();
+  const installer = new LinuxInstaller({
+    system: { ...installCommand('true', process.env), changedAt: async () => changedAt },
+    job: { run: async () => undefined, isRunning: async () => false },
+    versions,
+    root: root.path,
+    env: {},
+  });
+  const { fault } = await installer.pending(t.signal);
+  changedAt -= 2 * 60_000;
+  assert.deepEqual(await installer.obstacle(), { cause: 'installing', why: fault });
+  assert.equal(await installer.obstacle(), undefined);
+});
+
 test('the list of a command is read anew before the installation, which would bring all that is new', async (t) => {
   const root = new FakeRoot(t);
   const install = `command:cat ${root.path}/pending`;

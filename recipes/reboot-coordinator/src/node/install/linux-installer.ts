@@ -52,6 +52,11 @@ export class LinuxInstaller implements Installer {
   #stopped: readonly string[] = [];
   /** When this installer itself last changed the files of the package manager. */
   #ownChangeAt = 0;
+  /**
+   * What kept the last `pending` from looking for updates. The next `obstacle` reports it even if it
+   * has just cleared, because an ordinary wait would otherwise look like a failure to list updates.
+   */
+  #postponedBy: Obstacle | undefined;
 
   constructor(options: InstallerOptions) {
     this.#options = options;
@@ -64,11 +69,14 @@ export class LinuxInstaller implements Installer {
 
   async pending(signal: AbortSignal, isDecisive = false): Promise<PendingUpdates> {
     const { system, root, now = () => performance.now() } = this.#options;
-    const obstacle = await packageObstacle(root);
-    if (obstacle !== undefined)
-      return this.#listed?.pending ?? { packages: [], fault: obstacle.why };
-    const unquiet = await this.#unquiet();
-    if (unquiet !== undefined) return { packages: [], fault: unquiet.why };
+    this.#postponedBy = undefined;
+    const busy = await packageObstacle(root);
+    if (busy !== undefined && this.#listed !== undefined) return this.#listed.pending;
+    const obstacle = busy ?? (await this.#unquiet());
+    if (obstacle !== undefined) {
+      this.#postponedBy = obstacle;
+      return { packages: [], fault: obstacle.why };
+    }
     if (now() >= this.#refreshAt) {
       const fault = await system.refresh(signal);
       this.#ownChangeAt = await system.changedAt();
@@ -120,9 +128,11 @@ export class LinuxInstaller implements Installer {
 
   /** Returns why the host must neither install nor reboot now. */
   async obstacle(): Promise<Obstacle | undefined> {
+    const postponedBy = this.#postponedBy;
+    this.#postponedBy = undefined;
     if (await this.isRunning())
       return { cause: 'installing', why: 'an installation from an earlier slot is still running' };
-    return (await packageObstacle(this.#options.root)) ?? this.#unquiet();
+    return (await packageObstacle(this.#options.root)) ?? (await this.#unquiet()) ?? postponedBy;
   }
 
   async #unquiet(): Promise<Obstacle | undefined> {
