@@ -1,7 +1,7 @@
 /** Each case begins with version 1.0 of `lib` and `shop` installed. */
 import assert from 'node:assert/strict';
 import type { Rollbacks } from '../../../../recipes/reboot-coordinator/src/agent/host.ts';
-import { type AptHost, signal } from './apt-host.ts';
+import { type AptHost, signal, testFiles } from './apt-host.ts';
 
 export const cases: Readonly<Record<string, (host: AptHost) => Promise<void>>> = {
   async 'a blocked version is not installed under the name of a newer one in another origin'(host) {
@@ -63,5 +63,18 @@ export const cases: Readonly<Record<string, (host: AptHost) => Promise<void>>> =
     }
     host.publish('security', shop, 'lib=1.2');
     assert.deepEqual(await host.update(), { listed: [shop], installed: ['lib=1.2', shop] });
+  },
+
+  async 'a package from a failed installation counts as installed only after its repair'(host) {
+    host.publish('security', 'shop=3.0', 'lib=1.1');
+    host.run(`dpkg -i ${testFiles}lib=1.1`);
+    const batch = ['lib=1.1', 'shop=3.0'];
+    const installed = () => host.installer.installedAmong?.(batch, signal);
+    assert.equal((await host.install((await host.pending()).packages)).isDone, false);
+    assert.deepEqual(await installed(), ['lib=1.1']);
+    host.run('touch /etc/repaired; dpkg --configure -a');
+    assert.deepEqual(await installed(), batch);
+    host.run(`dpkg -i ${testFiles}shop=1.0`);
+    assert.deepEqual(await installed(), ['lib=1.1']);
   },
 };

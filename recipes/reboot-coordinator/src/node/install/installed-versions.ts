@@ -1,7 +1,7 @@
 /**
- * Finds downgrades and removals in the database of dpkg or rpm, because a package on hold is not pending again.
- * An install command may name anything, and write versions in its own way. So the versions to
- * compare with are those that the database had right after the installation.
+ * Reads installed versions from the database of dpkg or rpm. It also finds downgrades and removals
+ * there, because a package on hold is not pending again. An install command may write versions in
+ * its own way, so those are detected against what the database had right after the installation.
  */
 import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
@@ -16,7 +16,7 @@ import { listBytesMax, packageName } from './package-system.ts';
 
 interface Database {
   readonly folder: string;
-  /** Returns the program that prints a line `NAME ARCHITECTURE VERSION [STATE]` for each package. */
+  /** Returns the program that prints a line `NAME ARCHITECTURE VERSION [STATE ERROR]` for each package. */
   readonly query: (folder: string) => readonly string[];
   readonly compare: (a: string, b: string) => number;
 }
@@ -28,7 +28,7 @@ const databases: readonly Database[] = [
       'dpkg-query',
       `--admindir=${folder}`,
       '--show',
-      `--showformat=\${Package} \${Architecture} \${Version} \${db:Status-Status}\\n`,
+      `--showformat=\${Package} \${Architecture} \${Version} \${db:Status-Status} \${db:Status-Eflag}\\n`,
     ],
     compare: compareLikeDpkg,
   },
@@ -51,6 +51,8 @@ const queryMsMax = 30_000;
 interface Installed {
   readonly version: string;
   readonly database: Database;
+  /** False if the package is only unpacked, or its scripts or triggers have not succeeded. */
+  readonly isComplete: boolean;
 }
 
 /** A line of the file. */
@@ -90,11 +92,15 @@ export class InstalledVersions {
     await this.#write([...earlier, ...notes]);
   }
 
+  /** See `Installer.installedAmong`. A name or version that the database doesn't use never matches. */
+  installedAmong(packages: readonly string[], signal: AbortSignal): Promise<string[] | undefined> {
+    const matches = (found: Installed, version: string): boolean =>
+      found.isComplete && String(partsOf(found.version)) === String(partsOf(version));
+    return this.#filter(packages, matches, signal);
+  }
+
   /** Returns the packages of which the host has an older version; undefined if no database answers. */
-  async missingAmong(
-    packages: readonly string[],
-    signal: AbortSignal,
-  ): Promise<string[] | undefined> {
+  missingAmong(packages: readonly string[], signal: AbortSignal): Promise<string[] | undefined> {
     return this.#filter(packages, isOlder, signal);
   }
 
@@ -171,12 +177,16 @@ export class InstalledVersions {
       const limits = { timeoutMs: queryMsMax, outputBytesMax: listBytesMax };
       const end = await runProgram(database.query(folder), { ...limits, env, signal });
       if (end.code !== 0) continue;
-      for (const [name = '', architecture, version, state] of wordsOf(end.output)) {
+      for (const [name = '', architecture, version, state = 'installed', error = 'ok'] of wordsOf(
+        end.output,
+      )) {
         if (!version || state === 'config-files') continue;
+        const isComplete = state === 'installed' && error === 'ok';
         for (const key of [name, `${name}:${architecture}`, `${name}.${architecture}`]) {
           const other = installed.get(key);
-          if (other === undefined || isOlder(other, version))
-            installed.set(key, { version, database });
+          const isUnfinishedTwin = other?.version === version && !isComplete;
+          if (other === undefined || isOlder(other, version) || isUnfinishedTwin)
+            installed.set(key, { version, database, isComplete });
         }
       }
       // A host has its packages in one database, although it may have the program for the other.

@@ -11,6 +11,7 @@ const versions = {
   note: async () => {},
   reportRollbacks: async () => {},
   missingAmong: async () => [],
+  installedAmong: async () => [],
 };
 const onLinux = { skip: process.platform !== 'linux' && 'the agent needs Linux' };
 
@@ -219,3 +220,48 @@ for (const [name, setVersions] of Object.entries(databases)) {
     },
   );
 }
+
+for (const [name, setVersions] of Object.entries(databases)) {
+  test(
+    `${name} confirms exact versions without any record of their installation`,
+    withDpkg,
+    async (t) => {
+      const root = new FakeRoot(t);
+      const found = ['same=1.0-1', 'same:amd64=1.0-1', 'same.amd64=0:1.0-1', 'epoch=1:2-1'];
+      const others = [
+        'same=0.1-1',
+        'same=1.0-2',
+        'same=1.0',
+        'same:i386=1.0-1',
+        'epoch=2-1',
+        'gone=9',
+        'image=3',
+      ];
+      const ask = () => installerOf(root, 'true').installedAmong?.([...found, ...others], t.signal);
+      assert.equal(await ask(), undefined);
+      setVersions(root, { same: '1.0-1', epoch: '1:2-1', gone: undefined });
+      assert.deepEqual(await ask(), found);
+      root.program(name === 'dpkg' ? 'dpkg-query' : 'rpm', 'exit 2');
+      assert.equal(await ask(), undefined);
+    },
+  );
+}
+
+test('a package that dpkg has not finished does not count as installed', withDpkg, async (t) => {
+  const root = new FakeRoot(t);
+  const entries = [
+    ['done', 'ok installed', 'amd64'],
+    ['unpacked', 'ok unpacked', 'amd64'],
+    ['failed', 'ok half-configured', 'amd64'],
+    ['broken', 'reinstreq installed', 'amd64'],
+    ['twin', 'ok installed', 'amd64'],
+    ['twin', 'ok unpacked', 'i386'],
+  ];
+  const entryOf = ([name, state, architecture]: string[]) =>
+    `Package: ${name}\nStatus: install ${state}\nArchitecture: ${architecture}\nMulti-Arch: same\nVersion: 2\nMaintainer: none\nDescription: none\n\n`;
+  root.write('var/lib/dpkg/status', entries.map(entryOf).join(''));
+  const packages = entries.map(([name]) => `${name}=2`);
+  assert.deepEqual(await installerOf(root, 'true').installedAmong?.(packages, t.signal), [
+    'done=2',
+  ]);
+});

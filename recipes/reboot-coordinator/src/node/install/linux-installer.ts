@@ -19,7 +19,10 @@ import type { PackageSystem } from './package-system.ts';
 export interface InstallerOptions {
   readonly system: PackageSystem;
   readonly job: Pick<DetachedJob, 'run' | 'isRunning'>;
-  readonly versions: Pick<InstalledVersions, 'note' | 'reportRollbacks' | 'missingAmong'>;
+  readonly versions: Pick<
+    InstalledVersions,
+    'note' | 'reportRollbacks' | 'missingAmong' | 'installedAmong'
+  >;
   readonly root: string;
   readonly env: NodeJS.ProcessEnv;
   /** Returns whether needrestart is to restart the services after an installation. */
@@ -96,6 +99,10 @@ export class LinuxInstaller implements Installer {
     const { pending } = listed;
     if (pending.fault !== undefined) this.#refreshAt = Math.min(this.#refreshAt, now() + retryMs);
     return { ...pending, fault: pending.fault ?? this.#fault };
+  }
+
+  installedAmong(packages: readonly string[], signal: AbortSignal): Promise<string[] | undefined> {
+    return this.#options.versions.installedAmong(packages, signal);
   }
 
   reportRollbacks(
