@@ -54,11 +54,12 @@ export class RebootNeed {
     if (untried !== undefined)
       return { needed: 'yes', reason: `the kernel ${untried} is installed` };
     if (need.needed === 'unknown') return need;
+    if (heldBack !== undefined) {
+      const outdated = `kernel ${heldBack} is installed but blocked or paused, so the host is waiting for a newer one`;
+      return { needed: 'no', outdated, skipped: [heldBack] };
+    }
     const kernels = await this.kernels();
-    const outdated =
-      heldBack === undefined
-        ? kernels && olderKernelText(kernels)
-        : `kernel ${heldBack} is installed but blocked or paused, so the host is waiting for a newer one`;
+    const outdated = kernels && olderKernelText(kernels);
     return outdated === undefined ? need : { needed: 'no', outdated };
   }
 

@@ -107,7 +107,9 @@ test('a host stays on the kernel that works while the new one is stopped', onLin
   const need = async () => JSON.stringify(await host.needsReboot(t.signal));
   await switchTrialsOn(system);
   host.holdBack(stopped);
-  const outdated = new RegExp(`"no","outdated":"kernel ${next} is .*blocked`);
+  const outdated = new RegExp(
+    `"no","outdated":"kernel ${next} is .*blocked.*"skipped":\\["${next}"]`,
+  );
   assert.match(await need(), outdated);
   root.write('run/reboot-required');
   assert.match(await need(), new RegExp(`"yes".*"target":"${old}"`), 'a file without a list');
