@@ -129,28 +129,29 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} is dropping log lines because it cannot write to standard output.'
 
-  # These rules use the metrics exported by "lockstep reboot serve".
+  # These rules use the metrics exported by "lockstep reboot serve". An incident is counted only
+  # under its root cause, so it raises one alert, which clears when nobody has to act.
   - name: lockstep-reboots
     rules:
       - alert: LockstepRebootsStopped
         expr: >-
-          label_replace(lockstep_reboot_breaker_open > 0, "reason", "repeated failures", "", "")
-          or label_replace(lockstep_reboot_hosts_quarantined > 0, "reason", "reboots that did not help", "", "")
-          or label_replace(lockstep_reboot_hosts{state=~"failed|overdue"} > 0, "reason", "a failed reboot", "", "")
-          or label_replace(lockstep_reboot_versions_blocked > 0, "reason", "a stopped version", "", "")
-          or label_replace(lockstep_reboot_groups_undeclared > 0, "reason", "an undeclared group", "", "")
-          or label_replace(lockstep_reboot_unreadable_records > 0, "reason", "an invalid record", "", "")
+          label_replace(lockstep_reboot_incidents{kind="breaker-open"} > 0, "reason", "repeated failures", "", "")
+          or label_replace(lockstep_reboot_incidents{kind="quarantined"} > 0, "reason", "reboots that did not help", "", "")
+          or label_replace(lockstep_reboot_incidents{kind=~"failed|overdue"} > 0, "reason", "a failed reboot", "", "")
+          or label_replace(lockstep_reboot_incidents{kind="version-stopped"} > 0, "reason", "a failed update", "", "")
+          or label_replace(lockstep_reboot_incidents{kind="undeclared"} > 0, "reason", "an undeclared group", "", "")
+          or label_replace(lockstep_reboot_incidents{kind="unreadable"} > 0, "reason", "an invalid record", "", "")
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: 'Hosts are waiting for an operator because of {{ $labels.reason }}. Run "lockstep reboot status".'
 
       - alert: LockstepRebootsStandStill
-        expr: lockstep_reboot_stands_still > 0
+        expr: lockstep_reboot_incidents{kind="stands-still"} > 0
         for: 30m
         labels: { severity: warning }
         annotations:
-          summary: 'No host in group {{ $labels.group }} can reboot. Run "lockstep reboot patched".'
+          summary: 'Reboots are stalled{{ with $labels.group }} in group {{ . }}{{ end }}. Run "lockstep reboot patched".'
 
       - alert: LockstepRebootMessagesLost
         expr: lockstep_reboot_webhooks_failing > 0
@@ -160,21 +161,23 @@ groups:
           summary: 'Reboot notifications are not reaching their webhook. Run "lockstep reboot status".'
 
       - alert: LockstepRebootNeedUnknown
-        expr: lockstep_reboot_hosts_cannot_tell > 0
+        expr: sum without (kind) (lockstep_reboot_incidents{kind=~"cannot-tell|outdated|no-balancer"}) > 0
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: '{{ $value }} hosts in group {{ $labels.group }} cannot determine whether they need a reboot.'
+          summary: 'Hosts{{ with $labels.group }} in group {{ . }}{{ end }} may be unpatched. Run "lockstep reboot patched".'
 
       - alert: LockstepRebootsOverdue
-        expr: lockstep_reboot_oldest_waiting_seconds > 14 * 86400
+        expr: >-
+          lockstep_reboot_oldest_waiting_seconds > 14 * 86400
+          and ignoring (kind) lockstep_reboot_incidents{kind=~"long-wait|gave-back"} > 0
         for: 1h
         labels: { severity: warning }
         annotations:
           summary: 'A host in group {{ $labels.group }} has been waiting {{ $value | humanizeDuration }} to reboot.'
 
       - alert: LockstepHostsDisconnected
-        expr: lockstep_reboot_hosts_disconnected > 0
+        expr: lockstep_reboot_incidents{kind="absent"} > 0
         for: 1h
         labels: { severity: warning }
         annotations:

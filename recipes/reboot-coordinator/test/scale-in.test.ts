@@ -38,7 +38,7 @@ test('a host that has left holds the next one back, and calls nobody, unlike a l
   assert.deepEqual(decide(fleetOf({ leftAt: now }), { now }).grants, []);
   assert.deepEqual(await alarmsOf(fleetOf({ leftAt: now })), [0, []]);
   assert.deepEqual(await alarmsOf(fleetOf({ leftAt: now, ...waiting })), [0, []]);
-  assert.deepEqual(await alarmsOf(fleetOf({})), [2, ['hosts_disconnected', 'stands_still']]);
+  assert.deepEqual(await alarmsOf(fleetOf({})), [1, ['hosts_disconnected', 'stands_still']]);
 });
 
 test('the status says when a host that has left is removed, and the report of patches omits it', () => {

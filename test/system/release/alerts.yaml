@@ -20,7 +20,7 @@ tests:
         values: '90x60'
       - series: 'etcd_server_quota_backend_bytes{job="prod-lockstep", instance="b"}'
         values: '100x60'
-      - series: 'lockstep_reboot_breaker_open{job="reboots", instance="c", group="web"}'
+      - series: 'lockstep_reboot_incidents{job="reboots", instance="c", kind="breaker-open", group="web"}'
         values: '1x60'
       # A gateway, which has no quota.
       - series: 'etcd_mvcc_db_total_size_in_bytes{job="prod-lockstep", instance="g"}'
@@ -67,7 +67,7 @@ tests:
       - eval_time: 10m
         alertname: LockstepRebootsStopped
         exp_alerts:
-          - exp_labels: { severity: warning, job: reboots, instance: c, group: web, reason: repeated failures }
+          - exp_labels: { severity: warning, job: reboots, instance: c, kind: breaker-open, group: web, reason: repeated failures }
             exp_annotations:
               summary: Hosts are waiting for an operator because of repeated failures. Run "lockstep reboot status".
   # The members stop one after the other.
@@ -132,6 +132,33 @@ tests:
           - exp_labels: { severity: warning, job: lockstep }
             exp_annotations:
               summary: 'A new member of lockstep is still not a voter. Run "lockstep member list" to identify it.'
+  # A version stays blocked, but a newer one replaces it after two hours.
+  - interval: 1m
+    input_series:
+      - series: 'lockstep_reboot_incidents{job="reboots", instance="c", kind="version-stopped"}'
+        values: '1x120 0x20'
+      - series: 'lockstep_reboot_versions_blocked{job="reboots", instance="c"}'
+        values: '1x140'
+      - series: 'lockstep_reboot_stands_still{job="reboots", instance="c", group="web"}'
+        values: '1x120 0x20'
+      - series: 'lockstep_reboot_hosts_cannot_tell{job="reboots", instance="c", group="web"}'
+        values: '2x120 0x20'
+      - series: 'lockstep_reboot_oldest_waiting_seconds{job="reboots", instance="c", group="web"}'
+        values: '2000000x120 0x20'
+      # In another fleet, a host has been waiting for a window for weeks.
+      - series: 'lockstep_reboot_oldest_waiting_seconds{job="reboots", instance="d", group="db"}'
+        values: '2000000x140'
+      - series: 'lockstep_reboot_incidents{job="reboots", instance="d", kind="long-wait", group="db"}'
+        values: '1x140'
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{job="reboots", alertstate="firing"})
+        eval_time: 100m
+        exp_samples:
+          - { labels: '{alertname="LockstepRebootsStopped", instance="c"}', value: 1 }
+          - { labels: '{alertname="LockstepRebootsOverdue", instance="d"}', value: 1 }
+      - expr: ALERTS{instance="c"}
+        eval_time: 130m
+        exp_samples: []
   # The webhook of a fleet refuses its messages.
   - interval: 1m
     input_series:

@@ -56,7 +56,8 @@ describe('web servers behind HAProxy', {
     });
 
   for (const when of ['has died before', 'dies during the drain of another', 'is in maintenance']) {
-    test(`stop, and a person is told, if one ${when}`, async (t) => {
+    const isRoutine = when === 'is in maintenance';
+    test(`stop, and ${isRoutine ? 'say why' : 'a person is told'}, if one ${when}`, async (t) => {
       const site = await startSite(t, { size: 5 });
       const { hosts, applications, reboot, address } = site;
       await site.untilUp();
@@ -70,21 +71,24 @@ describe('web servers behind HAProxy', {
         first.needReboot();
         await site.until('it drains', () => /granted; draining/.test(first.describe()));
       }
-      if (when === 'is in maintenance') await site.askBalancer('set server web/web-5 state maint');
+      if (isRoutine) await site.askBalancer('set server web/web-5 state maint');
       else await others.at(-1)?.kill();
       for (const host of hosts.slice(0, -1)) host.needReboot();
       const told = () => messages.find(({ kind }) => kind === 'stands still');
-      await site.until('a person is told', told);
-      assert.match(
-        told()?.text ?? '',
-        /: web-5 (is not responding|is not confirmed to be in rotation).*, so web-1/,
-      );
+      if (isRoutine) {
+        const why = /: web-5 is not confirmed to be in rotation.*, so web-1/;
+        await site.until('it says why', async () => why.test((await reboot('patched')).stdout));
+        assert.equal(told(), undefined);
+      } else {
+        await site.until('a person is told', told);
+        assert.match(told()?.text ?? '', /: web-5 is not responding.*, so web-1/);
+      }
       assert.deepEqual(
         hosts.flatMap(({ reboots }) => reboots),
         [],
       );
       const { code, stdout } = await reboot('patched');
-      assert.deepEqual([code, /needs attention/.test(stdout)], [5, true]);
+      assert.deepEqual([code, /needs attention/.test(stdout)], [5, !isRoutine]);
       const wasCalledOff = messages.some(({ kind }) => kind === 'given back');
       assert.equal(wasCalledOff, when.includes('drain'));
     });

@@ -1,12 +1,11 @@
 import { type Client, compare, op } from '@lockstep/client';
-import { type Alert, aboutHost, alertsIn, longWaits } from '../policy/alerts.ts';
+import { type Alert, alertsIn, isAnnounced, longWaits } from '../policy/alerts.ts';
 import type { Fleet } from '../policy/fleet.ts';
-import type { FleetHost } from '../policy/fleet-host.ts';
-import { type Findings, findingsIn } from '../policy/problems.ts';
-import { problemText } from '../policy/problems-of-host.ts';
+import { type Incident, incidentsIn } from '../policy/incidents.ts';
+import { type Findings, findingsIn, fleetProblems } from '../policy/problems.ts';
+import { problemText, routineMsMax } from '../policy/problems-of-host.ts';
 import type { HistoryEntry } from '../policy/records/records.ts';
 import { policyDefaults } from '../policy/records/settings.ts';
-import type { BlockKind } from '../policy/rules/block.ts';
 import type { Circumstances } from '../policy/rules/circumstances.ts';
 import { AlertQuota } from './alert-quota.ts';
 
@@ -14,15 +13,6 @@ import { AlertQuota } from './alert-quota.ts';
 const checkEveryMs = 10_000;
 /** A host that has recovered counts as down for the soak time. A standstill is reported if it lasts this much longer. */
 const patienceMs = 30_000;
-/** Longer than most reboots without a slot. */
-const absentMsMax = 10 * 60_000;
-/** These have rows of their own. */
-const reportedKinds: readonly (BlockKind | undefined)[] = [
-  'undeclared_group',
-  'breaker_open',
-  'quarantined',
-  'version_blocked',
-];
 
 /** Adds a history row for each new alert, so that webhooks send it. */
 export class AlertRows {
@@ -51,10 +41,12 @@ export class AlertRows {
     this.#checkedAt = now;
     this.dueAt = Number.POSITIVE_INFINITY;
     const all = findingsIn(fleet, what);
+    const ofFleet = fleetProblems(fleet, what);
+    const incidents = incidentsIn(fleet, ofFleet, all);
     const alerts = [
-      ...alertsIn(fleet, all, what),
-      ...this.#standstills(all, now),
-      ...this.#absences(all, now),
+      ...alertsIn(ofFleet, all, incidents),
+      ...this.#standstills(all, incidents, now),
+      ...this.#absences(fleet, incidents, now),
       ...all.flatMap((found) => longWaits(fleet, found, what)),
     ];
     const current = new Map(alerts.map((alert) => [keyOf(fleet, alert), alert]));
@@ -74,27 +66,41 @@ export class AlertRows {
     return rows;
   }
 
-  /** Returns the hosts that are down without a slot, of which no standstill tells while no host waits. */
-  #absences(all: readonly Findings[], now: number): Alert[] {
-    const absences = all
-      .flatMap(({ ofHosts }) => ofHosts)
-      .filter(({ needsPerson }) => needsPerson)
-      .filter(({ kind, host }) => kind === 'absent' || (kind === 'red' && isUnattended(host)))
-      .map((one) => ({ ...one, since: this.#absentSince.get(one.host.record.id) ?? now }));
-    this.#absentSince = new Map(absences.map(({ host, since }) => [host.record.id, since]));
-    return absences
-      .filter(({ since }) => now - since >= absentMsMax)
-      .map(({ host, since, ...problem }) => {
-        return { kind: 'cannot tell', ...aboutHost(host), since, reason: problemText(problem) };
-      });
+  /** Returns the hosts that are down without a slot, unless a standstill reports them. */
+  #absences(fleet: Fleet, incidents: readonly Incident[], now: number): Alert[] {
+    const alerts: Alert[] = [];
+    const absentSince = new Map<string, number>();
+    for (const incident of incidents) {
+      const [first] = incident.problems;
+      if (first.of !== 'host' || (first.kind !== 'absent' && first.kind !== 'red')) continue;
+      const { group, host, name } = first;
+      const since = this.#absentSince.get(host) ?? now;
+      absentSince.set(host, since);
+      // A host that is out of rotation becomes an incident only after its grace period.
+      const isOverdue = first.kind === 'red' && fleet.hosts.get(host)?.record.unfitCause;
+      if (incident.kind !== first.kind || (!isOverdue && now - since < routineMsMax)) continue;
+      alerts.push({ kind: 'cannot tell', group, host, name, since, reason: problemText(first) });
+    }
+    this.#absentSince = absentSince;
+    return alerts;
   }
 
-  #standstills(all: readonly Findings[], now: number): Alert[] {
+  /** Also reports a standstill that needs no operator yet, such as behind a restarting agent, once it has lasted too long. */
+  #standstills(all: readonly Findings[], incidents: readonly Incident[], now: number): Alert[] {
+    const announced = new Set(
+      incidents
+        .filter(isAnnounced)
+        .flatMap(({ problems }) => problems)
+        .flatMap((one) => (one.of === 'group' ? [JSON.stringify([one.group, one.block])] : [])),
+    );
     const alerts: Alert[] = [];
     const stillSince = new Map<string, number>();
     for (const { group, ofGroup } of all) {
       const standstills = ofGroup.filter(
-        ({ kind, block }) => kind === 'stands-still' && !reportedKinds.includes(block),
+        ({ kind, block, isRoutine }) =>
+          kind === 'stands-still' &&
+          !isRoutine &&
+          !announced.has(JSON.stringify([group.name, block])),
       );
       if (standstills.length === 0) this.#hasMoved.add(group.name);
       for (const { host, name, block, why, since: began = 0 } of standstills) {
@@ -115,11 +121,6 @@ export class AlertRows {
     this.#stillSince = stillSince;
     return alerts;
   }
-}
-
-/** Somebody knows of a host that is paused, and is told of one that waits or has no agent. */
-function isUnattended({ paused, phase, alive }: FleetHost): boolean {
-  return paused === undefined && phase.kind !== 'waiting' && alive !== undefined;
 }
 
 /** The same key for all coordinators, so that only one of them adds the row. */

@@ -28,6 +28,8 @@ export interface PatchReport {
     readonly group: string;
     readonly since: number;
     readonly why: string;
+    /** Set while routine work, such as a deploy, explains the wait. Added in 1.4. */
+    readonly isRoutine?: true | undefined;
   }[];
   /** What is wrong with the fleet as a whole, such as a clone, or a record that cannot be read. */
   readonly faults: readonly string[];
@@ -56,8 +58,8 @@ export function patchReport({ at, hosts: all, groups, blocks }: FleetStatus): Pa
   waiting.sort((a, b) => (a.since ?? 0) - (b.since ?? 0));
   const standstills = groups.flatMap(({ name, standstill, problems }) => {
     if (standstill === undefined) return [];
-    const why = firstOf(problems, 'stands-still')?.why ?? standstill.block.message;
-    return [{ group: name, since: standstill.since, why }];
+    const { why = standstill.block.message, isRoutine } = firstOf(problems, 'stands-still') ?? {};
+    return [{ group: name, since: standstill.since, why, ...(isRoutine && { isRoutine }) }];
   });
   const faults = [
     ...(hosts.length === 0 ? ['no hosts have registered'] : []),
@@ -108,8 +110,8 @@ export function patchLines(report: PatchReport, shownMax: number): string[] {
     waiting.length + outdated.length > 0 ? 'not patched' : 'not known to be patched',
     ...faults,
     ...standstills.map(
-      ({ group, since, why }) =>
-        `group ${group} has been waiting${time(since)} and needs attention: ${why}`,
+      ({ group, since, why, isRoutine }) =>
+        `group ${group} has been waiting${time(since)}${isRoutine ? '' : ' and needs attention'}: ${why}`,
     ),
     ...list('are waiting to reboot or have not finished rebooting', waiting),
     ...list('are running an older version than the one installed', outdated),

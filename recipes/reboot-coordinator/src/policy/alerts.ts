@@ -1,7 +1,8 @@
 /** Chooses the problems that a webhook is told at once, and words them as rows of the history. */
 import type { Fleet } from './fleet.ts';
 import { type FleetHost, nameOf } from './fleet-host.ts';
-import { type Findings, fleetProblems } from './problems.ts';
+import type { Incident } from './incidents.ts';
+import type { Findings, FleetProblem } from './problems.ts';
 import { doubtKinds, firstOf, problemText } from './problems-of-host.ts';
 import { failureOf, stateOf } from './records/phases.ts';
 import type { HistoryEntry } from './records/records.ts';
@@ -24,15 +25,35 @@ export type Alert = Pick<HistoryEntry, 'host' | 'name' | 'group' | 'version' | '
   readonly subject?: string;
 };
 
-export function aboutHost(host: FleetHost): Pick<Alert, 'group' | 'host' | 'name'> {
+function aboutHost(host: FleetHost): Pick<Alert, 'group' | 'host' | 'name'> {
   return { group: host.record.group, host: host.record.id, name: nameOf(host) };
 }
 
-export function alertsIn(fleet: Fleet, all: readonly Findings[], what: Circumstances): Alert[] {
+export function alertsIn(
+  ofFleet: readonly FleetProblem[],
+  all: readonly Findings[],
+  incidents: readonly Incident[],
+): Alert[] {
   return [
-    ...all.flatMap((found) => [...quarantines(found), ...undeclared(found), ...doubts(found)]),
-    ...stoppedVersions(fleet, what),
+    ...all.flatMap((found) => [...quarantines(found), ...undeclared(found)]),
+    ...doubts(incidents),
+    ...stoppedVersions(ofFleet),
   ];
+}
+
+/** These causes have history entries of their own. */
+const announcedKinds: readonly Incident['kind'][] = [
+  'version-stopped',
+  'breaker-open',
+  'failed',
+  'overdue',
+  'quarantined',
+  'undeclared',
+];
+
+/** Returns whether the webhook has been told of the cause, so that the consequences need no message. */
+export function isAnnounced({ kind, version }: Incident): boolean {
+  return version !== undefined || announcedKinds.includes(kind);
 }
 
 /** A quarantine is told when it holds a host back. */
@@ -51,17 +72,20 @@ function undeclared({ group: { name: group }, ofGroup }: Findings): Alert[] {
   return [{ kind: 'unknown group', subject: group, group, host, name, since, reason }];
 }
 
-function doubts({ ofHosts }: Findings): Alert[] {
-  return ofHosts
-    .filter(({ kind, needsPerson }) => needsPerson && doubtKinds.includes(kind))
-    .map(({ host, since = 0, why: reason }): Alert => {
-      return { kind: 'cannot tell', ...aboutHost(host), since, reason };
+function doubts(incidents: readonly Incident[]): Alert[] {
+  return incidents
+    .filter((incident) => !isAnnounced(incident))
+    .flatMap(({ problems: [first] }): Alert[] => {
+      if (first.of !== 'host' || !doubtKinds.includes(first.kind)) return [];
+      const { group, host, name, since = 0, why: reason } = first;
+      return [{ kind: 'cannot tell', group, host, name, since, reason }];
     })
     .sort((a, b) => a.since - b.since);
 }
 
-function stoppedVersions(fleet: Fleet, what: Circumstances): Alert[] {
-  return fleetProblems(fleet, what)
+/** A new block is news even if it holds no host back yet. */
+function stoppedVersions(ofFleet: readonly FleetProblem[]): Alert[] {
+  return ofFleet
     .filter(({ kind }) => kind === 'version-stopped')
     .map(({ version = '', since = 0, ...problem }) => {
       const reason = problemText(problem);

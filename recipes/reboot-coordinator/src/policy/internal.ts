@@ -3,6 +3,7 @@ export { Schedule } from './calendar/schedule.ts';
 export { zonesOf } from './calendar/shown-time.ts';
 export { storedCalendar } from './calendar/typed-window.ts';
 export { Fleet } from './fleet.ts';
+export type { Incident, Symptom } from './incidents.ts';
 export type { FleetProblem, GroupProblem } from './problems.ts';
 export { doubtKinds, firstOf, type HostProblem, problemText } from './problems-of-host.ts';
 export { FleetKeys } from './records/keys.ts';

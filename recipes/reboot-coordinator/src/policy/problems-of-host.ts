@@ -67,11 +67,27 @@ export interface HostView extends HostRecord {
   readonly isQuarantined: boolean;
   /** When the coordinator will remove the host. Set only if the agent was stopped permanently. */
   readonly removalAt?: number | undefined;
+  /** For a host that is out of rotation, until when that counts as routine work. Added in 1.4. */
+  readonly routineUntil?: number | undefined;
+}
+
+/** Longer than a deploy keeps one host out of rotation, and than most reboots without a slot. */
+export const routineMsMax = 10 * 60_000;
+
+/** A host that is back in rotation still counts as down for the soak period. */
+export function routineUntilOf(
+  { health }: FleetHost,
+  policy: GroupPolicy | undefined,
+): number | undefined {
+  if (health.kind !== 'red' || health.cause === 'check' || health.since === undefined)
+    return undefined;
+  return health.since + routineMsMax + (policy?.soakMs ?? policyDefaults.soakMs);
 }
 
 export function viewOf(host: FleetHost, policy: GroupPolicy | undefined): HostView {
   const { record, alive, paused } = host;
   const removalAt = removalTimeOf(host, policy);
+  const routineUntil = routineUntilOf(host, policy);
   const added: Omit<HostView, keyof HostRecord> = {
     isAlive: record.via !== 'agent' || alive !== undefined,
     ...(isUnproven(host) ? { isUnproven: true } : {}),
@@ -81,6 +97,7 @@ export function viewOf(host: FleetHost, policy: GroupPolicy | undefined): HostVi
     ...(paused === undefined ? {} : { paused }),
     isQuarantined: isQuarantined(record, policy?.bootsMax),
     ...(removalAt === undefined ? {} : { removalAt }),
+    ...(routineUntil === undefined ? {} : { routineUntil }),
   };
   // Faster than spreading the record, and the metrics view each host.
   return Object.assign({}, record, added);
@@ -116,7 +133,7 @@ export function hostProblems(host: HostView, now: number): readonly HostProblem[
     quarantineOf(host),
     ...refusalsOf(host, now),
     absenceOf(host, phase),
-    healthOf(host, phase),
+    healthOf(host, phase, now),
     blindnessOf(host, phase, now),
     doubtOf(host, now),
     ...delaysOf(phase, now),
@@ -210,7 +227,7 @@ function absenceOf(host: HostView, phase: Phase): HostProblem | undefined {
   return { kind: 'absent', why, cure, needsPerson: true };
 }
 
-function healthOf(host: HostView, phase: Phase): HostProblem | undefined {
+function healthOf(host: HostView, phase: Phase, now: number): HostProblem | undefined {
   const health = decodeHealth(host);
   if (host.isUnproven) {
     const cure = 'it will count as up once its checks have passed for the soak period';
@@ -218,7 +235,8 @@ function healthOf(host: HostView, phase: Phase): HostProblem | undefined {
   }
   if (health.kind !== 'red') return undefined;
   const { cause, since, why } = health;
-  const needsPerson = !isHolding(phase) && cause !== 'returning';
+  const isRoutine = cause === 'returning' || now < (host.routineUntil ?? 0);
+  const needsPerson = !isHolding(phase) && !isRoutine;
   if (cause !== 'check') return { kind: 'red', since, why, needsPerson };
   return { kind: 'red', since, why: `a check is failing: ${why}`, cure: repair, needsPerson };
 }

@@ -124,7 +124,7 @@ for (const [what, fleet, kinds] of ofGroups) {
 test('a fleet has a problem for a stopped version, and for a record that cannot be read', () => {
   const fallback = { ...failure, host: 'h0', group: 'web', version: 'v2', isFallback: true };
   const fleet = fleetOf([{}], { [keys.failure('web', '1')]: fallback, [keys.host('odd')]: {} });
-  assert.equal(kindsOf(statusOf(fleet, { now }).problems), 'version-stopped! stands-still!');
+  assert.equal(kindsOf(statusOf(fleet, { now }).problems), 'version-stopped stands-still!');
 });
 
 test('a stop names its hosts by their names, and advises a newer update before resume', () => {

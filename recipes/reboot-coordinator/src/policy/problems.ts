@@ -1,30 +1,34 @@
 /** Says what is wrong with a group and with a fleet. `problems-of-host.ts` does so for a host. */
-import { hasLeft } from './departure.ts';
 import type { Fleet } from './fleet.ts';
 import type { FleetGroup } from './fleet-group.ts';
-import { type FleetHost, isUnproven, nameOf } from './fleet-host.ts';
+import { type FleetHost, nameOf } from './fleet-host.ts';
 import { type HostProblem, hostProblems, type Problem, viewOf } from './problems-of-host.ts';
-import { redOf } from './records/phases.ts';
 import type { AliveRecord, Undelivered } from './records/records.ts';
-import { type Block, type BlockKind, waitSentence } from './rules/block.ts';
+import { type BlockKind, waitSentence } from './rules/block.ts';
 import type { Circumstances } from './rules/circumstances.ts';
 import { type Reasons, reasonsIn } from './rules/decision.ts';
 import { openBreaker } from './rules/group-blocks.ts';
 import { fleetBlocks } from './rules/rules.ts';
-import { standstillsOf } from './standstill.ts';
+import { type Obstruction, obstructionOf, standstillsOf } from './standstill.ts';
 import { stopCure, stopReason } from './stop-text.ts';
-import type { Usage } from './usage.ts';
+import { blocksInEffect } from './version-holds.ts';
 
 export interface GroupProblem
-  extends Problem<'breaker-open' | 'stands-still' | 'undeclared' | 'unseen-balancer'> {
+  extends Problem<'breaker-open' | 'stands-still' | 'undeclared' | 'unseen-balancer'>,
+    Obstruction {
   /** The ID and name of the host that this problem has delayed the longest. */
   readonly host?: string | undefined;
   readonly name?: string | undefined;
   /** What is blocking the hosts. */
   readonly block?: BlockKind | undefined;
+  /** The blocked version that the hosts are waiting for. */
+  readonly version?: string | undefined;
 }
 
-export interface FleetProblem extends Problem<'version-stopped' | 'stands-still' | 'undelivered'> {
+export interface FleetProblem
+  extends Problem<'version-stopped' | 'stands-still' | 'undelivered'>,
+    Obstruction {
+  readonly block?: BlockKind | undefined;
   readonly version?: string | undefined;
 }
 
@@ -37,9 +41,15 @@ export function groupProblems(
 ): readonly GroupProblem[] {
   const standstills = standstillsOf(group, explain).map(
     ({ block, names, ...first }): GroupProblem => {
-      const needsPerson = !endsSoon(fleet, block, group.usage);
-      const why = waitSentence(names, block);
-      return { kind: 'stands-still', ...first, why, needsPerson, block: block.kind };
+      const { kind, version } = block;
+      return {
+        kind: 'stands-still',
+        ...first,
+        why: waitSentence(names, block),
+        ...obstructionOf(fleet, block, fleet.hosts.get(first.host), what.now),
+        block: kind,
+        ...(version !== undefined && { version }),
+      };
     },
   );
   return [
@@ -97,23 +107,22 @@ function unseenBalancerOf({ name, policy, hosts }: FleetGroup): GroupProblem | u
   return askedBy('http') && problem(unseen);
 }
 
-/** Returns whether a limit is used up only by hosts that have just started, return to their balancer, or have left. */
-function endsSoon(fleet: Fleet, { kind }: Block, ofGroup?: Usage): boolean {
-  const usage = kind === 'full' ? ofGroup : kind === 'fleet_full' ? fleet.usage : undefined;
-  const down = usage?.entries('lost').flatMap(([id]) => fleet.hosts.get(id) ?? []);
-  const isPassing = (host: FleetHost): boolean =>
-    isUnproven(host) || hasLeft(host) || redOf(host.health)?.cause === 'returning';
-  return down?.every(isPassing) ?? false;
-}
-
 /** Returns what is wrong with a fleet as a whole. */
 export function fleetProblems(fleet: Fleet, what: Circumstances): readonly FleetProblem[] {
+  const inEffect = blocksInEffect(fleet);
   const stops = [...fleet.blockedVersions].map((version): FleetProblem => {
     const stop = fleet.versions.stopOf(version, what.now);
     // The same before and after the stop is recorded.
     const since = stop.failures?.[0]?.at ?? stop.at;
     const [why, cure] = [stopReason(fleet, stop, version), stopCure(version)];
-    return { kind: 'version-stopped', version, since, why, cure, needsPerson: true };
+    return {
+      kind: 'version-stopped',
+      version,
+      since,
+      why,
+      cure,
+      needsPerson: inEffect.has(version),
+    };
   });
   const standstills = fleetBlocks({ ...what, fleet })
     .filter(({ isLasting }) => isLasting)
@@ -121,7 +130,8 @@ export function fleetProblems(fleet: Fleet, what: Circumstances): readonly Fleet
       return {
         kind: 'stands-still',
         why: waitSentence([], block),
-        needsPerson: !endsSoon(fleet, block),
+        ...obstructionOf(fleet, block, undefined, what.now),
+        block: block.kind,
       };
     });
   return [...[...fleet.undelivered.values()].map(undeliveredProblem), ...stops, ...standstills];

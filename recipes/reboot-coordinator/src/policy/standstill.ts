@@ -1,7 +1,12 @@
 import { hasLeft } from './departure.ts';
+import type { Fleet } from './fleet.ts';
 import type { FleetGroup } from './fleet-group.ts';
+import { type FleetHost, isUnproven, useOf } from './fleet-host.ts';
+import { routineUntilOf } from './problems-of-host.ts';
+import { redOf } from './records/phases.ts';
 import type { Block, BlockKind } from './rules/block.ts';
 import type { Reasons } from './rules/decision.ts';
+import type { Usage } from './usage.ts';
 
 /** A group has waiting hosts, and none of them can reboot until an operator intervenes. */
 export interface Standstill {
@@ -52,4 +57,62 @@ export function standstillsOf(
       since: Math.max(first.since, grantedAt, releasedAt),
       names: names.get(first.block.message) ?? [],
     }));
+}
+
+/** What is behind a lasting block, and whether it is expected to go away on its own. */
+export interface Obstruction {
+  readonly needsPerson: boolean;
+  /** The ID of the host whose outage causes the block. */
+  readonly blockedBy?: string | undefined;
+  /** Set while routine work, such as a deploy, explains the block. */
+  readonly isRoutine?: true | undefined;
+}
+
+/** @param waiter undefined for a block of the whole fleet. */
+export function obstructionOf(
+  fleet: Fleet,
+  block: Block,
+  waiter: FleetHost | undefined,
+  now: number,
+): Obstruction {
+  const down = hostsBehind(fleet, block, waiter);
+  if (down.length === 0) return { needsPerson: true };
+  const isRoutine = (host: FleetHost): boolean =>
+    host.alive !== undefined &&
+    !('failure' in host.phase) &&
+    now < (routineUntilOf(host, fleet.group(host.record.group).policy) ?? 0);
+  const stuck = down.filter((host) => !isRoutine(host) && !isPassing(host));
+  const [first] = [...stuck.filter(({ phase }) => 'failure' in phase), ...stuck];
+  if (first !== undefined) return { needsPerson: true, blockedBy: first.record.id };
+  return { needsPerson: false, ...(down.some(isRoutine) && { isRoutine: true }) };
+}
+
+/** Returns whether the host has just started, is returning to its load balancer, or has left. */
+function isPassing(host: FleetHost): boolean {
+  return isUnproven(host) || hasLeft(host) || redOf(host.health)?.cause === 'returning';
+}
+
+function hostsBehind(fleet: Fleet, block: Block, waiter: FleetHost | undefined): FleetHost[] {
+  const { id = '', group = '', zone = '' } = waiter?.record ?? {};
+  const hostsOf = (ids: readonly string[]): FleetHost[] =>
+    ids.flatMap((one) => fleet.hosts.get(one) ?? []);
+  const lostIn = (usage: Usage | undefined): FleetHost[] =>
+    hostsOf(usage?.entries('lost', { ids: [id] }).map(([one]) => one) ?? []);
+  switch (block.kind) {
+    case 'full':
+      return lostIn(fleet.groups.get(group)?.usage);
+    case 'zone_full':
+      return lostIn(fleet.zones.get(zone));
+    case 'fleet_full':
+      return lostIn(fleet.usage);
+    case 'members':
+      return [...fleet.members.values()].filter(
+        (host) => host.record.id !== id && useOf(host) === 'lost',
+      );
+    case 'absent':
+    case 'red':
+      return hostsOf([id]);
+    default:
+      return hostsOf(block.canary === undefined ? [] : [block.canary]);
+  }
 }

@@ -3,6 +3,7 @@ import { shownTimeZone } from './calendar/shown-time.ts';
 import type { Fleet } from './fleet.ts';
 import type { FleetGroup } from './fleet-group.ts';
 import type { FleetHost } from './fleet-host.ts';
+import { type Incident, incidentsIn } from './incidents.ts';
 import { type FleetProblem, fleetProblems, type GroupProblem, groupProblems } from './problems.ts';
 import { type HostProblem, type HostView, hostProblems, viewOf } from './problems-of-host.ts';
 import { showLimit } from './records/limit.ts';
@@ -81,6 +82,8 @@ export interface FleetStatus {
   readonly warnings?: readonly string[] | undefined;
   /** Problems that affect the whole fleet. Added in 1.3. */
   readonly problems?: readonly FleetProblem[] | undefined;
+  /** All problems that need an operator, grouped by their root cause. Added in 1.4. */
+  readonly incidents?: readonly Incident[] | undefined;
   readonly groups: readonly GroupStatus[];
   /** Sorted by group. Within a group: hosts with a slot, then waiting hosts in queue order, then the others. */
   readonly hosts: readonly HostStatus[];
@@ -91,7 +94,19 @@ export function statusOf(fleet: Fleet, what: Circumstances): FleetStatus {
     .filter(({ isNamed }) => isNamed)
     .sort((a, b) => (a.name < b.name ? -1 : 1));
   for (const group of groups) fleet.wake(group, what.now);
-  const explained = groups.map((group) => ({ group, reasons: reasonsIn(fleet, group, what) }));
+  const problems = fleetProblems(fleet, what);
+  const explained = groups.map((group) => {
+    const reasons = reasonsIn(fleet, group, what);
+    const hosts = [...group.hosts.values()].map((host) => ({
+      host,
+      status: hostStatus(group, host, reasons, what.now),
+    }));
+    const ofGroup = groupProblems(fleet, group, what, () => reasons);
+    const ofHosts = hosts.flatMap(
+      ({ host, status }) => status.problems?.map((one) => ({ host, ...one })) ?? [],
+    );
+    return { group, reasons, hosts, ofGroup, ofHosts };
+  });
   return {
     at: what.now,
     policy: fleet.policy,
@@ -105,17 +120,13 @@ export function statusOf(fleet: Fleet, what: Circumstances): FleetStatus {
       ...fleet.versions.stopOf(version, what.now),
       paused: fleet.pausedVersions.get(version),
     })),
-    problems: fleetProblems(fleet, what),
-    groups: explained.map(({ group, reasons }) => {
+    problems,
+    incidents: incidentsIn(fleet, problems, explained),
+    groups: explained.map(({ group, reasons, ofGroup: problems }) => {
       const [standstill] = standstillsOf(group, () => reasons).map(({ names: _, ...one }) => one);
-      const problems = groupProblems(fleet, group, what, () => reasons);
       return { ...groupStatus(fleet, group, what), ...(standstill && { standstill }), problems };
     }),
-    hosts: explained.flatMap(({ group, reasons }) =>
-      [...group.hosts.values()]
-        .map((host) => hostStatus(group, host, reasons, what.now))
-        .sort(byUrgency),
-    ),
+    hosts: explained.flatMap(({ hosts }) => hosts.map(({ status }) => status).sort(byUrgency)),
   };
 }
 

@@ -1,5 +1,6 @@
 import type { Fleet } from '../../policy/fleet.ts';
-import { type Findings, findingsIn } from '../../policy/problems.ts';
+import { type Incident, incidentsIn } from '../../policy/incidents.ts';
+import { type Findings, findingsIn, fleetProblems } from '../../policy/problems.ts';
 import { doubtKinds, firstOf, type HostProblem } from '../../policy/problems-of-host.ts';
 import { stateOf } from '../../policy/records/phases.ts';
 import { hostStates } from '../../policy/records/records.ts';
@@ -62,10 +63,12 @@ export function fleetMetrics(readings: FleetReadings): string {
   }
   if (fleet !== undefined) {
     for (const group of fleet.groups.values()) fleet.wake(group, now);
-    const found = findingsIn(fleet, { now, memberFault, lacksCoordinator });
+    const what = { now, memberFault, lacksCoordinator };
+    const found = findingsIn(fleet, what);
     found.sort((a, b) => (a.group.name < b.group.name ? -1 : 1));
     addFleetMetrics(page, fleet, found, now);
     addSilenceMetrics(page, found);
+    addIncidents(page, incidentsIn(fleet, fleetProblems(fleet, what), found));
   }
   if (answers !== undefined) {
     const help =
@@ -192,6 +195,18 @@ function addSilenceMetrics(page: Page, found: readonly Findings[]): void {
       Number(firstOf(ofGroup, 'stands-still') !== undefined),
     ]),
   );
+}
+
+function addIncidents(page: Page, incidents: readonly Incident[]): void {
+  // The metric exists, and sums to 0, even in a healthy fleet.
+  const counts = new Map([['kind="version-stopped"', 0]]);
+  for (const { kind, group } of incidents) {
+    const labels = `kind="${kind}"${group === undefined ? '' : `,group="${escaped(group)}"`}`;
+    counts.set(labels, (counts.get(labels) ?? 0) + 1);
+  }
+  const help =
+    'Incidents that need an operator, by root cause. Consequences are not counted again.';
+  page.gauge('incidents', help, [...counts]);
 }
 
 class Page {

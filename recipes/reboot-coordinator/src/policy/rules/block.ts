@@ -36,6 +36,10 @@ export interface Block {
   readonly until?: number | undefined;
   /** Whether the block lasts until an operator intervenes. Not set for a pause. */
   readonly isLasting?: true | undefined;
+  /** The blocked version, if that is the reason. Added in 1.4. */
+  readonly version?: string | undefined;
+  /** The ID of the canary that is down, if that is the reason. Added in 1.4. */
+  readonly canary?: string | undefined;
 }
 
 export function lasting(kind: BlockKind, message: string): Block {

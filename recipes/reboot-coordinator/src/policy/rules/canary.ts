@@ -192,5 +192,6 @@ function downBlock(host: FleetHost): Block {
   const why = health.kind === 'red' && !isHolding(phase) ? ` (${health.why})` : '';
   const message = `in group ${record.group}, canary ${downSentence([host])}${why}`;
   // A host that has left is removed automatically.
-  return hasLeft(host) ? { kind: 'canary', message } : lasting('canary', message);
+  if (hasLeft(host)) return { kind: 'canary', message };
+  return { ...lasting('canary', message), canary: record.id };
 }

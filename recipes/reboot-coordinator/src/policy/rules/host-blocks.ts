@@ -60,7 +60,7 @@ export function stoppedPackages({ fleet, host }: OwnCase): Block | undefined {
     const held = packages.filter((one) => stopped.has(one));
     if (held.length === 0) continue;
     const message = `the update to ${packagesText(held)} is blocked: ${stopReason(fleet, stop, version)}; ${stopCure(version)}`;
-    return lasting('version_blocked', message);
+    return { ...lasting('version_blocked', message), version };
   }
   return undefined;
 }
@@ -77,7 +77,7 @@ export function versionBlocks(fleet: FleetState, version: string, timeZone: stri
   if (fleet.blockedVersions.has(version)) {
     const reason = stopReason(fleet, fleet.versions.stopOf(version, 0), version);
     const message = `version ${version} is blocked: ${reason}; ${stopCure(version)}`;
-    blocks.push(lasting('version_blocked', message));
+    blocks.push({ ...lasting('version_blocked', message), version });
   }
   return blocks;
 }

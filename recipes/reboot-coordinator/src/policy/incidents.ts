@@ -1,0 +1,202 @@
+/**
+ * Groups the problems that need an operator by their root cause. The status, the console, the
+ * metrics and the webhook all show these incidents, so that one failure raises one alarm.
+ */
+import type { Fleet } from './fleet.ts';
+import { type FleetHost, nameOf } from './fleet-host.ts';
+import type { Findings, FleetProblem, GroupProblem } from './problems.ts';
+import type { HostProblem } from './problems-of-host.ts';
+import { requestOf } from './records/phases.ts';
+import type { FailureRecord } from './records/records.ts';
+import { blocksSkippedBy, blocksWaitedForBy } from './version-holds.ts';
+
+/** A problem, and the group and host that it is about. */
+export type Symptom = (
+  | (HostProblem & { readonly of: 'host'; readonly host: string; readonly name: string })
+  | (GroupProblem & { readonly of: 'group' })
+  | (FleetProblem & { readonly of: 'fleet' })
+) & { readonly group?: string | undefined };
+
+/** Problems with a common cause. An incident ends as soon as none of them needs an operator. */
+export interface Incident {
+  /** The root cause. A host that is down counts as `stands-still` while its group waits for it. */
+  readonly kind: Symptom['kind'] | 'unreadable';
+  /** The blocked or paused version, if that is the cause. */
+  readonly version?: string | undefined;
+  /** Undefined if the cause is a version or affects the whole fleet. */
+  readonly group?: string | undefined;
+  /** Causes come before their consequences, so the first is the one to act on. */
+  readonly problems: readonly [Symptom, ...Symptom[]];
+}
+
+/** Identifies an incident. `down` covers everything that keeps one host out of service. */
+type Cause = readonly [
+  kind: 'version' | 'down' | 'fleet' | Symptom['kind'],
+  subject: string | undefined,
+  detail?: string | undefined,
+];
+
+/** Lower ranks come first. All other problems are consequences, or stand alone. */
+const ranks: Partial<Record<Symptom['kind'], number>> = {
+  failed: 1,
+  overdue: 1,
+  absent: 2,
+  red: 2,
+  'breaker-open': 3,
+  undeclared: 3,
+  quarantined: 3,
+  'version-stopped': 4,
+  'stands-still': 5,
+};
+
+/** A pause shows that someone is working on the host, which explains all but these. */
+const despitePause: readonly HostProblem['kind'][] = [
+  'failed',
+  'overdue',
+  'quarantined',
+  'clone',
+  'refused',
+  'long-wait',
+];
+
+export function incidentsIn(
+  fleet: Fleet,
+  ofFleet: readonly FleetProblem[],
+  all: readonly Findings[],
+): Incident[] {
+  const causes = new Causes(fleet, ofFleet);
+  const found = new Map<string, { readonly cause: Cause; problems: [Symptom, ...Symptom[]] }>();
+  const add = (cause: Cause | undefined, symptom: Symptom): void => {
+    if (cause === undefined) return;
+    const key = JSON.stringify(cause);
+    if (!found.get(key)?.problems.push(symptom)) found.set(key, { cause, problems: [symptom] });
+  };
+  for (const problem of ofFleet) {
+    // Even a block that holds nobody back belongs to the story of a host that is still down.
+    if (problem.needsPerson || problem.version !== undefined)
+      add(causes.ofFleet(problem), { ...problem, of: 'fleet' });
+  }
+  for (const { group: from, ofGroup, ofHosts } of all) {
+    const group = from.name;
+    for (const problem of ofGroup) {
+      if (problem.needsPerson)
+        add(causes.ofGroup(group, problem), { ...problem, of: 'group', group });
+    }
+    for (const { host, ...problem } of ofHosts) {
+      if (!problem.needsPerson || (host.paused && !despitePause.includes(problem.kind))) continue;
+      const about = { group, host: host.record.id, name: nameOf(host) };
+      add(causes.ofHost(host, problem, ofGroup), { ...problem, of: 'host', ...about });
+    }
+  }
+  return [...found.values()]
+    .filter(({ problems }) => problems.some(({ needsPerson }) => needsPerson))
+    .map(({ cause, problems }) => {
+      problems.sort((a, b) => (ranks[a.kind] ?? 9) - (ranks[b.kind] ?? 9));
+      return { ...rootOf(fleet, cause, problems), problems };
+    });
+}
+
+function rootOf(
+  fleet: Fleet,
+  [cause, subject = '']: Cause,
+  problems: Incident['problems'],
+): Omit<Incident, 'problems'> {
+  const [{ kind, group }] = problems;
+  if (cause === 'version')
+    return {
+      kind: fleet.blockedVersions.has(subject) ? 'version-stopped' : kind,
+      version: subject,
+    };
+  if (cause === 'breaker-open') return { kind: cause, group: subject };
+  if (cause === 'fleet') return { kind: subject === 'unreadable' ? subject : kind };
+  const isWaitedFor = problems.some((one) => one.of === 'group' && one.kind === 'stands-still');
+  const isDown = kind === 'absent' || kind === 'red';
+  return { kind: isDown && isWaitedFor ? 'stands-still' : kind, group };
+}
+
+/** Follows a problem back to its root cause. */
+class Causes {
+  readonly #fleet: Fleet;
+  readonly #ofFleet: readonly FleetProblem[];
+  /** By host. A block or an open breaker keeps its failures after they have expired. */
+  readonly #failures = new Map<string, FailureRecord[]>();
+
+  constructor(fleet: Fleet, ofFleet: readonly FleetProblem[]) {
+    this.#fleet = fleet;
+    this.#ofFleet = ofFleet;
+    const failures = [
+      ...[...fleet.versions.recorded.values()].flatMap((stop) => stop.failures ?? []),
+      ...[...fleet.groups.values()].flatMap((group) => [
+        ...(group.breaker?.failures ?? []),
+        ...group.failures.values(),
+      ]),
+    ];
+    for (const one of failures)
+      this.#failures.set(one.host, [...(this.#failures.get(one.host) ?? []), one]);
+  }
+
+  ofFleet({ kind, version, blockedBy, block, since }: FleetProblem): Cause {
+    if (version !== undefined) return ['version', version];
+    if (kind === 'undelivered') return [kind, String(since)];
+    return blockedBy === undefined ? ['fleet', block] : this.#ofOutage(blockedBy);
+  }
+
+  ofGroup(group: string, { kind, block, host, version, blockedBy }: GroupProblem): Cause {
+    if (block === 'breaker_open') return this.#ofBreaker(group);
+    if (kind === 'undeclared' || block === 'undeclared_group') return ['undeclared', group];
+    if (block === 'quarantined') return [block, host];
+    if (version !== undefined) return ['version', version];
+    if (blockedBy !== undefined) return this.#ofOutage(blockedBy);
+    const isOfFleet =
+      block === 'no_coordinator' || this.#ofFleet.some((one) => one.block === block);
+    return isOfFleet ? ['fleet', block] : [kind, group, block];
+  }
+
+  /** Returns undefined for a host that has not noticed yet that a block was lifted. */
+  ofHost(
+    host: FleetHost,
+    { kind }: HostProblem,
+    ofGroup: readonly GroupProblem[],
+  ): Cause | undefined {
+    const { id, group, unknownNeed } = host.record;
+    if (kind === 'failed' || kind === 'overdue' || kind === 'absent' || kind === 'red')
+      return this.#ofOutage(id);
+    if (kind === 'outdated' && unknownNeed?.skipped?.length) {
+      const paused = unknownNeed.skipped.filter((one) => this.#fleet.pausedVersions.has(one));
+      const [version] = [...blocksSkippedBy(this.#fleet, host), ...paused];
+      return version === undefined ? undefined : ['version', version];
+    }
+    if (kind !== 'long-wait') return [kind, id];
+    const [version] = blocksWaitedForBy(this.#fleet, host);
+    if (version !== undefined) return ['version', version];
+    const standstill = ofGroup.find((one) => one.kind === 'stands-still' && one.needsPerson);
+    if (standstill !== undefined) return this.ofGroup(group, standstill);
+    return requestOf(host.phase)?.gaveBack === undefined ? [kind, group] : ['gave-back', id];
+  }
+
+  /** An outage belongs to a block only if the host has not recovered since the failure that caused it. */
+  #ofOutage(id: string): Cause {
+    const host = this.#fleet.hosts.get(id);
+    if (host === undefined) return ['down', id];
+    const { phase, health, record } = host;
+    const since = 'failure' in phase ? phase.failure.at : health.kind === 'red' && health.since;
+    const failures = this.#failures.get(id)?.filter(({ at }) => since && at >= since) ?? [];
+    const versions = [...failures, ...('failure' in phase ? [phase.failure] : [])];
+    const { version } = versions.find((one) => this.#isBlocked(one.version)) ?? {};
+    if (version !== undefined) return ['version', version];
+    const isHalted = failures.length > 0 && this.#fleet.groups.get(record.group)?.isBreakerOpen;
+    return isHalted ? this.#ofBreaker(record.group) : ['down', id];
+  }
+
+  #ofBreaker(name: string): Cause {
+    const group = this.#fleet.groups.get(name);
+    const failures = group?.breaker?.failures ?? [...(group?.failures.values() ?? [])];
+    const [version, ...others] = new Set(failures.map((one) => one.version));
+    const isOfVersion = others.length === 0 && this.#isBlocked(version);
+    return isOfVersion ? ['version', version] : ['breaker-open', name];
+  }
+
+  #isBlocked(version: string | undefined): boolean {
+    return version !== undefined && this.#fleet.blockedVersions.has(version);
+  }
+}

@@ -1,0 +1,35 @@
+/** Finds the blocked versions that are holding a host back right now. */
+import { hasLeft } from './departure.ts';
+import type { Fleet } from './fleet.ts';
+import type { FleetHost } from './fleet-host.ts';
+import { packagesOf } from './records/stops.ts';
+import { stoppedPackages, stoppedTarget } from './rules/host-blocks.ts';
+
+export function blocksWaitedForBy(fleet: Fleet, host: FleetHost): string[] {
+  if (host.phase.kind !== 'waiting') return [];
+  const what = { fleet, host, group: fleet.group(host.record.group), now: 0 };
+  const blocks = [...(stoppedTarget(what) ?? []), stoppedPackages(what)];
+  return blocks.flatMap((block) => block?.version ?? []);
+}
+
+export function blocksSkippedBy(fleet: Fleet, { record }: FleetHost): string[] {
+  const skipped = record.unknownNeed?.skipped;
+  if (skipped === undefined) return [];
+  return [...fleet.blockedVersions].filter((version) =>
+    [version, ...packagesOf(fleet.versions.stopOf(version, 0))].some((one) =>
+      skipped.includes(one),
+    ),
+  );
+}
+
+/** Returns the blocked versions that some host is waiting for or skipping. */
+export function blocksInEffect(fleet: Fleet): Set<string> {
+  const found = new Set<string>();
+  for (const host of fleet.hosts.values()) {
+    if (found.size === fleet.blockedVersions.size) break;
+    if (hasLeft(host)) continue;
+    for (const version of [...blocksWaitedForBy(fleet, host), ...blocksSkippedBy(fleet, host)])
+      found.add(version);
+  }
+  return found;
+}
