@@ -95,6 +95,30 @@ const cases: readonly (readonly [string, Fleet, incidents: string[], messages: s
     ['outdated: outdated'],
     ['cannot tell', 'version blocked'],
   ],
+  [
+    'a host that was rolled back, and asks for the blocked version again',
+    fleetOf([wants({ target: 'v2', gaveBack: 'it failed' })], blocked),
+    ['version-stopped: version-stopped stands-still gave-back'],
+    ['version blocked'],
+  ],
+  [
+    'a host that was rolled back, and asks for a newer version',
+    fleetOf([wants({ target: 'v3', gaveBack: 'it failed' })], blocked),
+    [],
+    ['version blocked'],
+  ],
+  [
+    'a host that was rolled back, and then fails to drain for a newer version',
+    fleetOf([wants({ target: 'v3', gaveBack: 'no drain', at: now - minuteMs })], blocked),
+    ['gave-back: gave-back'],
+    ['version blocked'],
+  ],
+  [
+    'a repaired host in the group that it has halted',
+    fleetOf([wants({ target: 'v3', gaveBack: 'it failed' })], halted),
+    ['breaker-open: breaker-open stands-still gave-back'],
+    [],
+  ],
   ['a host that has not noticed the resume yet', fleetOf([skips('v2')]), [], []],
   [
     'hosts that skip a paused version',
@@ -157,6 +181,12 @@ const cases: readonly (readonly [string, Fleet, incidents: string[], messages: s
     fleetOf([wants({}), { ...wants({}), group: 'db' }], { [keys.hostPause('odd')]: {} }),
     ['unreadable: stands-still stands-still stands-still'],
     ['stands still', 'stands still'],
+  ],
+  [
+    'a lost host whose source was failing',
+    fleetOf([{ ...away, unknownNeed: { since: now, why: 'exit 7' } }]),
+    ['absent: absent cannot-tell'],
+    [],
   ],
   ['a deploy while a host waits', fleetOf([inMaint(minuteMs), wants({})]), [], []],
   ['a deploy to the waiting host', fleetOf([{ ...inMaint(minuteMs), ...wants({}) }]), [], []],

@@ -89,11 +89,18 @@ function fleetLines(status: FleetStatus, { colours }: StatusView): string[] {
     lines.push('  no groups are declared; to set up a fleet, run: lockstep reboot init');
   }
   const undelivered = problems.filter(({ kind }) => kind === 'undelivered').map(problemText);
-  const notes = [...undelivered, ...versionBlocks.map(({ message }) => message), ...warnings];
+  // A block that is not part of an incident needs no attention, so it comes last and without color.
+  const isDormant = ({ version }: FleetStatus['blocks'][number]): boolean =>
+    version !== undefined && !status.incidents?.some((one) => one.version === version);
+  const inEffect = versionBlocks.filter((block) => !isDormant(block));
+  const notes = [...undelivered, ...inEffect.map(({ message }) => message), ...warnings];
   return [
     ...lines,
     ...blockLines(blocks, hosts, at, colours),
     ...notes.map((note) => colours.yellow(printableText(`  ${note}`))),
+    ...versionBlocks
+      .filter(isDormant)
+      .map(({ message }) => printableText(`  no action needed: ${message}`)),
   ];
 }
 
@@ -131,10 +138,11 @@ function groupLines(
     lines.push(`  for an urgent update: lockstep reboot groups open ${name} --reason WHY`);
   }
   const shown = waiting.slice(0, shownMax);
+  const above = new Set(status.versionBlocks?.map(({ message }) => message));
   lines.push(
     ...aligned(
       shown.map((host) => {
-        const own = ownReasons(status, host);
+        const own = ownReasons(status, host).filter(({ message }) => !above.has(message));
         const reasons = own.map((block) => reasonText(block, at));
         const red = firstOf(host.problems, 'red');
         if (red !== undefined) reasons.unshift(red.why);

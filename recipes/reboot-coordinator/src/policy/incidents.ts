@@ -5,7 +5,7 @@
 import type { Fleet } from './fleet.ts';
 import { type FleetHost, nameOf } from './fleet-host.ts';
 import type { Findings, FleetProblem, GroupProblem } from './problems.ts';
-import type { HostProblem } from './problems-of-host.ts';
+import { doubtKinds, type HostProblem } from './problems-of-host.ts';
 import { requestOf } from './records/phases.ts';
 import type { FailureRecord } from './records/records.ts';
 import { blocksSkippedBy, blocksWaitedForBy } from './version-holds.ts';
@@ -152,7 +152,7 @@ class Causes {
     return isOfFleet ? ['fleet', block] : [kind, group, block];
   }
 
-  /** Returns undefined for a host that has not noticed yet that a block was lifted. */
+  /** Returns undefined if the problem is left over from an incident that has ended. */
   ofHost(
     host: FleetHost,
     { kind }: HostProblem,
@@ -166,8 +166,18 @@ class Causes {
       const [version] = [...blocksSkippedBy(this.#fleet, host), ...paused];
       return version === undefined ? undefined : ['version', version];
     }
-    if (kind !== 'long-wait') return [kind, id];
+    // The last report of a lost agent is out of date.
+    const isLost = host.alive === undefined && host.record.via === 'agent';
+    if (isLost && (kind === 'gave-back' || doubtKinds.includes(kind))) return this.#ofOutage(id);
+    if (kind !== 'long-wait' && kind !== 'gave-back') return [kind, id];
     const [version] = blocksWaitedForBy(this.#fleet, host);
+    if (kind === 'gave-back') {
+      const failure = this.#failureBeforeRequest(host);
+      if (failure !== undefined && this.#fleet.groups.get(group)?.isBreakerOpen)
+        return this.#ofBreaker(group);
+      if (!this.#isBlocked(failure?.version)) return [kind, id];
+      return version === undefined ? undefined : ['version', version];
+    }
     if (version !== undefined) return ['version', version];
     const standstill = ofGroup.find((one) => one.kind === 'stands-still' && one.needsPerson);
     if (standstill !== undefined) return this.ofGroup(group, standstill);
@@ -186,6 +196,12 @@ class Causes {
     if (version !== undefined) return ['version', version];
     const isHalted = failures.length > 0 && this.#fleet.groups.get(record.group)?.isBreakerOpen;
     return isHalted ? this.#ofBreaker(record.group) : ['down', id];
+  }
+
+  /** A request that has not had a slot yet can only be delayed by the failure of the previous one. */
+  #failureBeforeRequest({ phase, record }: FleetHost): FailureRecord | undefined {
+    if (requestOf(phase)?.at !== phase.since) return undefined;
+    return [...(this.#failures.get(record.id) ?? [])].sort((a, b) => b.at - a.at)[0];
   }
 
   #ofBreaker(name: string): Cause {
