@@ -44,7 +44,11 @@ export class AppHost implements Host {
       return { needed: 'unknown', why: error instanceof Error ? error.message : String(error) };
     }
     if (this.#wanted === this.#options.facts.version) return { needed: 'no' };
-    return { needed: 'yes', reason: `OS ${this.#wanted} is installed`, target: this.#wanted };
+    return {
+      needed: 'yes',
+      reason: `linux-image-${this.#wanted} is installed`,
+      target: this.#wanted,
+    };
   }
 
   /** Tells the proxy to send no requests, and waits for the open connections, as `--serves` does. */

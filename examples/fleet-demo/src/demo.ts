@@ -6,7 +6,15 @@ import { get } from './http-get.ts';
 import { Machine } from './machine.ts';
 import type { Ports } from './machine-messages.ts';
 import { Outages } from './outages.ts';
-import { fleetPolicy, groupPolicy, groups, type Pace, requestEveryMs, updateKey } from './plan.ts';
+import {
+  fleetPolicy,
+  groupPolicy,
+  groups,
+  kernelAfter,
+  type Pace,
+  requestEveryMs,
+  updateKey,
+} from './plan.ts';
 import { Store } from './store.ts';
 
 export interface DemoOptions {
@@ -24,7 +32,7 @@ export interface GroupParts {
   readonly outages: Outages;
 }
 
-const firstVersion = '1';
+const firstVersion = kernelAfter(0);
 const statusMsMax = 2_000;
 const pollMs = 100;
 const startMsMax = 60_000;

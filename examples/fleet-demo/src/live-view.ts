@@ -15,7 +15,7 @@ const paints: Readonly<Record<HostState, Paint>> = {
   failed: 'red',
   done: 'green',
 };
-const cellWidth = 20;
+const cellWidth = 27;
 
 /** Displays the progress of a rollout: a live view on a terminal, otherwise a line for each state change. */
 export class LiveView implements RolloutView {
@@ -80,7 +80,7 @@ export class LiveView implements RolloutView {
 
   #cell(host: string, version: string, status: HostStatus | undefined): string {
     const state = status?.state ?? 'idle';
-    const text = `${host} v${version} ${state}`.padEnd(cellWidth);
+    const text = `${host} ${version} ${state}`.padEnd(cellWidth);
     return this.#terminal.paint(text, paints[state]);
   }
 

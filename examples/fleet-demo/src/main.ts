@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { Demo } from './demo.ts';
 import { LiveView } from './live-view.ts';
-import { quickPace, usualPace } from './plan.ts';
+import { kernelAfter, quickPace, usualPace } from './plan.ts';
 import { reportOf, summaryOf } from './report.ts';
 import { faultsOf, type Result, resultOf } from './result.ts';
 import { messageOf, stopSignal } from './stop-signal.ts';
@@ -29,8 +29,8 @@ interface Options {
   readonly limited: boolean;
 }
 
-const good: Update = { version: '2', isBad: false, killsLeader: true };
-const bad: Update = { version: '3', isBad: true, killsLeader: false };
+const good: Update = { version: kernelAfter(1), isBad: false, killsLeader: true };
+const bad: Update = { version: kernelAfter(2), isBad: true, killsLeader: false };
 
 process.exitCode = await main(process.argv.slice(2));
 
@@ -108,6 +108,6 @@ async function play(
 
 function titleOf({ isBad, version }: Update): string {
   return isBad
-    ? `Second update: version ${version} breaks the app on the second host that gets it.`
-    : `First update: version ${version} works, but the cluster's leader is killed during the rollout.`;
+    ? `Second update: kernel ${version} breaks the app on the second host that gets it.`
+    : `First update: kernel ${version} works, but the cluster's leader is killed during the rollout.`;
 }

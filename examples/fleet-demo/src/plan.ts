@@ -43,6 +43,11 @@ export function fleetPolicy(limited: boolean): FleetPolicy {
   return { breakAfter: 1, ...(limited ? { limit: { count: fleetLimit } } : {}) };
 }
 
+/** Returns the Debian kernel that the hosts run after this many updates. */
+export function kernelAfter(updates: number): string {
+  return `6.1.0-${31 + updates}`;
+}
+
 /** The key with the OS version that all hosts must run. Changing the value publishes an update. */
 export const updateKey = 'demo/os-version';
 

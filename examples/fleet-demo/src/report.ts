@@ -7,7 +7,7 @@ export function reportOf(result: Result): string[] {
     'group   requests  failed  peak hosts down: not running, out of rotation',
     ...groups.map(groupLine),
     '',
-    'host    version  now       not running   out of rotation  boot IDs (pid)',
+    'host    version   now       not running   out of rotation  boot IDs (pid)',
     ...groups.flatMap(({ hosts }) => hosts.map(hostLine)),
     '',
   ];
@@ -30,7 +30,7 @@ function groupLine({ name, limit, served, failed, mostOff, mostOut }: GroupResul
 function hostLine({ name, version, state, offMs, outMs, boots }: HostResult): string {
   const ids = boots.map(({ id, pid }) => `${id} (${pid})`).join(' -> ');
   const times = `${seconds(offMs, 12)}  ${seconds(outMs, 16)}`;
-  return `${name.padEnd(6)}  ${version.padEnd(7)}  ${state.padEnd(7)}  ${times}  ${ids}`;
+  return `${name.padEnd(6)}  ${version.padEnd(8)}  ${state.padEnd(7)}  ${times}  ${ids}`;
 }
 
 export function summaryOf(results: readonly Result[], tookMs: number): string {

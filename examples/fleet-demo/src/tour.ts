@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Demo } from './demo.ts';
-import { usualPace } from './plan.ts';
+import { kernelAfter, usualPace } from './plan.ts';
 import { Shop } from './shop.ts';
 import { messageOf, stopSignal } from './stop-signal.ts';
 import { hasEnded, type Update } from './update.ts';
@@ -37,10 +37,18 @@ async function main(signal: AbortSignal): Promise<number> {
     say(welcome(demo.store.endpoints));
     const typed = typedLetters().on('k', () => killLeader(demo));
     await demo.startHosts();
-    say('Nine hosts are serving requests on version 1.');
-    for (let version = 2; ; version += 2) {
-      await rollOut({ version: `${version}`, isBad: false, killsLeader: false }, demo, signal);
-      await rollOut({ version: `${version + 1}`, isBad: true, killsLeader: false }, demo, signal);
+    say(`Nine hosts are serving requests on kernel ${kernelAfter(0)}.`);
+    for (let update = 1; ; update += 2) {
+      await rollOut(
+        { version: kernelAfter(update), isBad: false, killsLeader: false },
+        demo,
+        signal,
+      );
+      await rollOut(
+        { version: kernelAfter(update + 1), isBad: true, killsLeader: false },
+        demo,
+        signal,
+      );
       say('Type r and press Enter to repair the failed host and publish a working version.');
       await once(typed, 'r', { signal });
       await demo.repair();

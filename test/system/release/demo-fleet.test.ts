@@ -12,7 +12,7 @@ test('the fleet demo completes a good update without a failed request and stops 
   assert.match(last, /9 of 9 hosts rebooted into the good update, /);
   assert.match(last, /the bad update was halted with [5-7] of 9 hosts still on the old version$/);
   assert.match(stdout, /Killed the leader, [abc] \(pid \d+\), with SIGKILL\./);
-  assert.match(stdout, /failed: the app returned 500: .*version 3 does not work on /);
+  assert.match(stdout, /failed: the app returned 500: .*version 6\.1\.0-33 does not work on /);
   assert.deepEqual(survivors(stdout), []);
   assert.deepEqual(left, []);
 });
