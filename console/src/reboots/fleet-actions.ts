@@ -103,8 +103,8 @@ function resumeGroup({ name: group, paused, isBreakerOpen }: GroupStatus): Actio
 export function versionActions(version: string, status: FleetStatus): Action[] {
   const { paused } = status.stoppedVersions?.find((one) => one.version === version) ?? {};
   const resume: Action = {
-    label: 'Resume',
-    title: `Resume reboots into ${version}`,
+    label: 'Unblock',
+    title: `Unblock version ${version}`,
     effects: [
       ...(paused === undefined
         ? []
@@ -113,7 +113,7 @@ export function versionActions(version: string, status: FleetStatus): Action[] {
     ],
     risk: 'If this version caused the failures, more hosts will fail.',
     key: keys.versionPause(version),
-    deed: `resumed reboots into ${version}`,
+    deed: `unblocked version ${version}`,
     run: order(
       (operator, reason) => operator.resume({ version }, reason),
       `Hosts can reboot into ${version} again.`,

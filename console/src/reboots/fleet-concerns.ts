@@ -1,13 +1,16 @@
 import {
   failedText,
   hostName,
-  isDown,
+  listText,
   refusalTexts,
+  withoutCure,
 } from '@lockstep/reboot-coordinator/internal/description';
 import {
   firstOf,
   type HostProblem,
+  type Incident,
   problemText,
+  type Symptom,
 } from '@lockstep/reboot-coordinator/internal/policy';
 import type { FleetStatus, HostStatus } from '@lockstep/reboot-coordinator/policy';
 import type { Action } from '../actions/action.ts';
@@ -15,44 +18,118 @@ import type { Concern } from '../overview/concern.ts';
 import { viewAddress } from '../page/address.ts';
 import { countOf, failureText } from '../page/wording.ts';
 import { fleetActions, groupActions, hostActions, versionActions } from './fleet-actions.ts';
-import type { FleetPicture, GroupPicture } from './fleet-picture.ts';
+import type { FleetPicture } from './fleet-picture.ts';
 
-/** Returns the hosts, versions and groups that do not go on without a person. */
-export function fleetConcerns({ status, groups }: FleetPicture): Concern[] {
-  const ofFleet = (title: string, detail: string, actions: readonly Action[] = []): Concern => ({
-    level: 'bad',
-    title,
-    address: viewAddress('fleet'),
-    detail,
-    since: undefined,
-    actions,
-  });
-  const problems = status.problems?.filter(({ needsPerson }) => needsPerson) ?? [];
-  const standstill = firstOf(problems, 'stands-still');
+/** Returns a card for each incident, and one for a paused fleet. */
+export function fleetConcerns(picture: FleetPicture): Concern[] {
+  const { status } = picture;
+  const { incidents = [] } = status;
   const paused = status.blocks.find(({ kind }) => kind === 'paused');
+  const isMinor = ({ kind, version, problems: [first] }: Incident): boolean =>
+    version === undefined && kind === first.kind && kind in warnings;
   return [
-    ...problems
-      .filter(({ kind }) => kind === 'undelivered')
-      .map((one) =>
-        ofFleet('Notifications are not being delivered', failureText(problemText(one))),
-      ),
-    ...status.hosts.flatMap((host) => hostConcern(host, status.at) ?? []),
-    ...problems.flatMap(({ version, why, cure }) =>
-      version === undefined
-        ? []
-        : ofFleet(
-            `Version ${version} is blocked`,
-            failureText(`${why}; ${cure}`),
-            versionActions(version, status),
-          ),
-    ),
-    ...(standstill ? [ofFleet('The fleet needs attention', failureText(standstill.why))] : []),
+    ...incidents.filter((one) => !isMinor(one)).map((one) => incidentConcern(one, picture)),
     ...(paused === undefined
       ? []
-      : [ofFleet('The fleet is paused', failureText(paused.message), fleetActions(status))]),
-    ...groups.flatMap((group) => groupConcern(group, status) ?? []),
-    ...warningsOf(status),
+      : [ofFleet('The fleet is paused', withoutCure(paused), fleetActions(status))]),
+    ...Object.entries(warnings).flatMap(([kind, [, several]]) =>
+      summarized(
+        incidents.filter((one) => one.kind === kind && isMinor(one)),
+        several,
+        picture,
+      ),
+    ),
   ];
+}
+
+function ofFleet(title: string, detail: string, actions: readonly Action[] = []): Concern {
+  const address = viewAddress('fleet');
+  return { level: 'bad', title, address, detail: failureText(detail), since: undefined, actions };
+}
+
+/** The card is about the next thing to do, and moves on to the next problem once that is done. */
+function incidentConcern(incident: Incident, picture: FleetPicture): Concern {
+  const concern = symptomConcern(incident.problems[0], picture);
+  return {
+    ...concern,
+    ...(incident.kind === 'version-stopped' && { level: 'bad' }),
+    detail: [concern.detail, ...consequencesOf(incident, picture.status)].join(' '),
+  };
+}
+
+function consequencesOf(
+  { kind, version, problems: [first, ...others] }: Incident,
+  { hosts }: FleetStatus,
+): string[] {
+  const groupsWith = (isChosen: (one: Symptom) => boolean): string[] => [
+    ...new Set(others.filter(isChosen).flatMap(({ group }) => group ?? [])),
+  ];
+  const halted = groupsWith((one) => one.kind === 'breaker-open');
+  const stalled = groupsWith(
+    (one) => one.of === 'group' && one.kind === 'stands-still' && one.version === undefined,
+  ).filter((name) => !halted.includes(name) && (first.of !== 'group' || name !== first.group));
+  const affected = new Set(others.flatMap((one) => (one.of === 'host' ? one.name : [])));
+  if (version !== undefined) {
+    for (const host of hosts)
+      if (host.whyNot?.some((block) => block.version === version)) affected.add(hostName(host));
+  }
+  if (first.of === 'host') affected.delete(first.name);
+  const groups = (names: readonly string[]): string =>
+    `${names.length === 1 ? 'group' : 'groups'} ${listText(names)}`;
+  return [
+    kind === 'version-stopped' && first.kind !== kind && `Version ${version} is blocked.`,
+    halted.length > 0 && `The rollout is halted in ${groups(halted)}.`,
+    stalled.length > 0 && `Hosts in ${groups(stalled)} cannot reboot until this is resolved.`,
+    affected.size > 0 &&
+      `This ${first.of === 'host' ? 'also ' : ''}affects ${listText([...affected].sort())}.`,
+  ].filter((text) => text !== false);
+}
+
+function symptomConcern(symptom: Symptom, { status, hosts }: FleetPicture): Concern {
+  const { kind, why, since } = symptom;
+  if (symptom.of === 'fleet') {
+    const { version } = symptom;
+    if (kind === 'undelivered')
+      return ofFleet('Notifications are not being delivered', problemText(symptom));
+    if (version === undefined) return ofFleet('The fleet needs attention', why);
+    const detail = `${why}. A newer version will roll out automatically`;
+    return ofFleet(`Version ${version} is blocked`, detail, versionActions(version, status));
+  }
+  if (symptom.of === 'host') {
+    const host = hosts.get(symptom.host);
+    const grave = host && hostConcern({ ...host, problems: withFirst(symptom, host) }, status.at);
+    return (
+      grave ?? {
+        level: 'warn',
+        title: `Host ${symptom.name} ${warnings[symptom.kind]?.[0] ?? 'needs attention'}`,
+        address: viewAddress('fleet', symptom.host),
+        detail: failureText(why),
+        since: undefined,
+        actions: host && kind === 'absent' ? hostActions(host).slice(0, 1) : [],
+      }
+    );
+  }
+  const group = status.groups.find(({ name }) => name === symptom.group);
+  const breaker = group?.blocks.find((block) => block.kind === 'breaker_open');
+  if (group !== undefined && breaker !== undefined && kind === 'breaker-open') {
+    const title = `Group ${group.name} is halted`;
+    return { ...ofFleet(title, withoutCure(breaker), groupActions(group)), since };
+  }
+  const blocker = hosts.get(symptom.blockedBy ?? '');
+  return {
+    level: 'warn',
+    title: `Group ${symptom.group} needs attention`,
+    address: viewAddress('fleet', blocker?.id ?? symptom.host),
+    detail: failureText(problemText(symptom)),
+    since,
+    link: blocker && `Show ${hostName(blocker)}`,
+    actions: [],
+  };
+}
+
+/** Hides the host's other grave problems, which have their own cards. */
+function withFirst(first: HostProblem, { problems = [] }: HostStatus): HostProblem[] {
+  return [first, ...problems.filter(({ kind }) => !graveKinds.includes(kind))];
 }
 
 /** These problems give a host a line of its own. */
@@ -87,73 +164,36 @@ export function hostConcern(host: HostStatus, now: number): Concern | undefined 
   return concern('is overdue', detail);
 }
 
-function groupConcern({ status, hosts }: GroupPicture, fleet: FleetStatus): Concern | undefined {
-  const { name, standstill, isBreakerOpen, problems } = status;
-  const problem = firstOf(problems, 'breaker-open', 'stands-still');
-  if (!problem?.needsPerson) return undefined;
-  const { block, why } = problem;
-  // A reason of the whole fleet has one line, and not one for each group.
-  if (block === 'version_blocked' || fleet.blocks.some(({ kind }) => kind === block))
-    return undefined;
-  const blocker = block === 'full' ? hosts.find(isDown) : undefined;
-  return {
-    level: isBreakerOpen ? 'bad' : 'warn',
-    title: `Group ${name} ${isBreakerOpen ? 'is halted' : 'needs attention'}`,
-    address: viewAddress('fleet', blocker?.id ?? standstill?.host),
-    detail: failureText(why),
-    since: standstill?.since,
-    link: blocker && `Show ${hostName(blocker)}`,
-    // The host that blocks it has a line of its own, with its actions.
-    actions: isBreakerOpen ? groupActions(status) : [],
-  };
-}
+/** Why a host that has not failed gets no reboot. Completes "Host web-1" and "4 hosts". */
+const warnings: Partial<Record<HostProblem['kind'], readonly [one: string, several: string]>> = {
+  absent: ['is not connected', 'are not connected'],
+  red: ['is down', 'are down'],
+  'cannot-tell': [
+    'cannot tell whether it needs a reboot',
+    'cannot tell whether they need a reboot',
+  ],
+  outdated: ['is not patched', 'are not patched'],
+  'no-balancer': ['cannot be drained', 'cannot be drained'],
+  'gave-back': ['returned its slot', 'returned their slots'],
+  'long-wait': ['has been waiting too long', 'have been waiting too long'],
+  'old-agent': ['has an outdated agent', 'have outdated agents'],
+  silent: ['has gone silent', 'have gone silent'],
+};
 
-/** Why a host that has not failed gets no reboot. */
-interface Warning {
-  /** Completes "Host web-1", and "4 hosts". */
-  readonly what: readonly [one: string, several: string];
-  readonly kind: HostProblem['kind'];
-}
+/** More incidents of the same minor kind share a card. */
+const cardsMax = 3;
 
-const warnings: readonly Warning[] = [
-  { what: ['is not connected', 'are not connected'], kind: 'absent' },
-  { what: ['is down', 'are down'], kind: 'red' },
-  {
-    what: ['cannot tell whether it needs a reboot', 'cannot tell whether they need a reboot'],
-    kind: 'cannot-tell',
-  },
-  { what: ['is not patched', 'are not patched'], kind: 'outdated' },
-  { what: ['cannot be drained', 'cannot be drained'], kind: 'no-balancer' },
-  { what: ['returned its slot', 'returned their slots'], kind: 'gave-back' },
-];
-
-/** More hosts with the same warning share a line. */
-const linesMax = 3;
-
-/** A paused host gets no warning, because somebody has seen to it. */
-function warningsOf({ hosts }: FleetStatus): Concern[] {
-  let left = hosts.filter(
-    ({ grant, paused, problems }) => !grant && !paused && !firstOf(problems, ...graveKinds),
-  );
-  return warnings.flatMap(({ what: [one, several], kind }): Concern[] => {
-    const why = ({ problems }: HostStatus): string | undefined =>
-      problems?.find((one) => one.kind === kind && one.needsPerson)?.why;
-    const found = left.filter((host) => why(host) !== undefined);
-    left = left.filter((host) => why(host) === undefined);
-    const concerns = found.slice(0, linesMax).map(
-      (host): Concern => ({
-        level: 'warn',
-        title: `Host ${hostName(host)} ${one}`,
-        address: viewAddress('fleet', host.id),
-        detail: failureText(why(host)),
-        since: undefined,
-        actions: host.isAlive ? [] : hostActions(host).slice(0, 1),
-      }),
-    );
-    const [first] = concerns;
-    if (first === undefined || found.length <= linesMax) return concerns;
-    const title = `${countOf(found.length, 'host')} ${several}`;
-    const detail = `${found.slice(0, linesMax).map(hostName).join(', ')} and others. For example: ${first.detail}`;
-    return [{ ...first, title, detail, actions: [] }];
-  });
+function summarized(
+  incidents: readonly Incident[],
+  several: string,
+  picture: FleetPicture,
+): Concern[] {
+  const concerns = incidents.slice(0, cardsMax).map((one) => incidentConcern(one, picture));
+  const [first] = concerns;
+  if (first === undefined || incidents.length <= cardsMax) return concerns;
+  const all = incidents.flatMap(({ problems }) => problems);
+  const names = [...new Set(all.flatMap((one) => (one.of === 'host' ? one.name : [])))];
+  const title = `${countOf(names.length, 'host')} ${several}`;
+  const detail = `${listText(names.sort())}. For example: ${first.detail}`;
+  return [{ ...first, title, detail, actions: [] }];
 }

@@ -4,7 +4,12 @@ import {
   hostsByGroup,
   signsOf,
 } from '@lockstep/reboot-coordinator/internal/description';
-import type { FleetStatus, GroupStatus, HostStatus } from '@lockstep/reboot-coordinator/policy';
+import type {
+  BlockKind,
+  FleetStatus,
+  GroupStatus,
+  HostStatus,
+} from '@lockstep/reboot-coordinator/policy';
 import { countOf, countText } from '../page/wording.ts';
 
 /** An outline for each sign, on a grid of 16 by 16, because colours alone are not accessible. */
@@ -70,7 +75,23 @@ function slotsText({ taken, slots }: GroupStatus, hosts: readonly HostStatus[]):
     if (absent > 0) parts.push(`${countOf(absent, 'host')} not connected`);
     if (down > 0) parts.push(`${countOf(down, 'host')} down`);
   }
-  return parts.join(', ');
+  // Free slots beside waiting hosts need an explanation.
+  const [wider] = hosts.flatMap(({ whyNot: [block] = [] }) =>
+    (block?.kind === 'fleet_full' || block?.kind === 'zone_full') && !block.isLasting ? block : [],
+  );
+  return parts.join(', ') + (wider === undefined ? '' : `; waiting because ${wider.message}`);
+}
+
+const limitNames: Partial<Record<BlockKind, string>> = {
+  full: 'group',
+  zone_full: 'zone',
+  fleet_full: 'fleet',
+};
+
+/** Returns the limit that a host is waiting for, unless something else comes first. */
+export function limitOf({ whyNot: [block] = [] }: HostStatus): string | undefined {
+  const name = block && limitNames[block.kind];
+  return name && `the ${name} limit`;
 }
 
 /** Sorts `web-2` before `web-10`. */

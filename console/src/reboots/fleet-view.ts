@@ -6,20 +6,22 @@ import {
   orderText,
   signsOf,
   signText,
+  withoutCure,
 } from '@lockstep/reboot-coordinator/internal/description';
 import { doubtKinds, firstOf } from '@lockstep/reboot-coordinator/internal/policy';
 import type { Block, GroupStatus, HostStatus } from '@lockstep/reboot-coordinator/policy';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
 import { repeat } from 'lit-html/directives/repeat.js';
+import type { Action } from '../actions/action.ts';
 import { actionButtons } from '../actions/action-view.ts';
 import type { Console } from '../console.ts';
 import { fragmentOf, viewAddress } from '../page/address.ts';
 import { emptyPage } from '../page/first-steps.ts';
 import { countOf, countText, failureText, momentText, secondsText } from '../page/wording.ts';
-import { groupActions, operatorCode } from './fleet-actions.ts';
+import { fleetActions, groupActions, operatorCode, versionActions } from './fleet-actions.ts';
 import type { FleetBoard } from './fleet-board.ts';
-import type { FleetPicture, GroupPicture } from './fleet-picture.ts';
+import { type FleetPicture, type GroupPicture, limitOf } from './fleet-picture.ts';
 import { moveInGrid } from './grid-keys.ts';
 import { hostDetail, signIcon, withHostLinks } from './host-view.ts';
 import { progress, timeline } from './rollout-view.ts';
@@ -73,11 +75,15 @@ function overview({ status: { hosts, at } }: FleetPicture): TemplateResult {
   const place = ({ state, position = 0 }: HostStatus) =>
     state === 'failed' || state === 'overdue' ? -1 : state === 'waiting' ? 1 + position : 0;
   const inOrder = busy.toSorted((a, b) => place(a) - place(b));
+  const doing = (host: HostStatus): string => {
+    const [time, limit] = [secondsText((at - host.since) / 1000), limitOf(host)];
+    return limit ? `waiting ${time} for ${limit}` : `${signText(host.state)} for ${time}`;
+  };
   const line = (host: HostStatus) => html`
     <li class="standing ${host.state}">
       ${signIcon(host.state)}
       <a class="name cut" href=${fragmentOf(viewAddress('fleet', host.id))} tabindex="-1">${hostName(host)}</a>
-      <span class="quiet">${signText(host.state)} for ${secondsText((at - host.since) / 1000)}</span>
+      <span class="quiet">${doing(host)}</span>
     </li>`;
   return html`
     <div class="bar"><h2>${busy.length === 0 ? 'No hosts are rebooting or waiting' : 'Now and next'}</h2></div>
@@ -87,7 +93,21 @@ function overview({ status: { hosts, at } }: FleetPicture): TemplateResult {
 }
 
 function board(console: Console, fleet: FleetBoard, picture: FleetPicture): TemplateResult {
-  const { versionBlocks = [] } = picture.status;
+  const { status } = picture;
+  const { versionBlocks = [], incidents = [] } = status;
+  const notice = (text: unknown, actions: readonly Action[], style = 'notice') => html`
+    <div class="hold"><p class=${style}>${text}</p>${actionButtons(console, actions)}</div>`;
+  const fleetNotice = (block: Block) =>
+    notice(
+      html`All reboots are on hold: ${withHostLinks(withoutCure(block), picture)}`,
+      block.kind === 'paused' ? fleetActions(status) : [],
+    );
+  const versionNotice = (block: Block) => {
+    const [{ version }, text] = [block, console.shownText(failureText(withoutCure(block)))];
+    if (version === undefined) return notice(text, []);
+    const isIncident = incidents.some((one) => one.version === version);
+    return notice(text, versionActions(version, status), isIncident ? 'notice' : 'quiet');
+  };
   // Hosts that wait for their turn are no news.
   const blocks = picture.status.blocks.filter(
     ({ kind, isLasting }) => kind !== 'fleet_full' || isLasting,
@@ -118,9 +138,9 @@ function board(console: Console, fleet: FleetBoard, picture: FleetPicture): Temp
     );
   };
   return html`
-    ${blocks.slice(0, blocksShown).map(({ message }) => html`<p class="notice">All reboots are on hold: ${withHostLinks(message, picture)}</p>`)}
+    ${blocks.slice(0, blocksShown).map(fleetNotice)}
     ${blocks.length > blocksShown ? html`<p class="quiet">${countText(blocks.length - blocksShown)} more reasons</p>` : nothing}
-    ${versionBlocks.slice(0, blocksShown).map(({ message }) => html`<p class="notice">${failureText(message)}</p>`)}
+    ${versionBlocks.slice(0, blocksShown).map(versionNotice)}
     ${fleet.historyFault && html`<p class="quiet">The timeline is unavailable. ${fleet.historyFault}</p>`}
     <div class="groups" @focusin=${choose} @click=${choose} @keydown=${moveInGrid}>
       ${repeat(
@@ -182,14 +202,14 @@ function groupSection(
 }
 
 function sentencesOf({ blocks, heldBack, standstill }: GroupStatus): string[] {
-  const texts = blocks.filter(isWorthASentence).map(({ message }) => message);
+  const texts = blocks.filter(isWorthASentence).map(withoutCure);
   // A blocked version is named above the groups.
   if (
     standstill &&
     !isWorthASentence(standstill.block) &&
     standstill.block.kind !== 'version_blocked'
   ) {
-    texts.push(`${standstill.name} cannot reboot: ${standstill.block.message}`);
+    texts.push(`${standstill.name} cannot reboot: ${withoutCure(standstill.block)}`);
   }
   return heldBack === undefined ? texts : [...texts, heldBack];
 }
@@ -250,6 +270,7 @@ function cell(host: HostStatus, { tabbed, fleet: { chosen }, picture }: Shown): 
 function doubtOf({ grant, problems, unfitCause }: HostStatus): string | undefined {
   if (grant !== undefined) return undefined;
   if (firstOf(problems, 'red')) return unfitCause ? 'out of rotation' : 'check failing';
+  if (firstOf(problems, 'outdated')) return 'not patched';
   return firstOf(problems, ...doubtKinds) && 'status unknown';
 }
 

@@ -10,6 +10,7 @@ import {
   orderText,
   signText,
   unknownNeedText,
+  withoutCure,
 } from '@lockstep/reboot-coordinator/internal/description';
 import { firstOf, problemText } from '@lockstep/reboot-coordinator/internal/policy';
 import type { Block, HistoryEntry, HostStatus } from '@lockstep/reboot-coordinator/policy';
@@ -109,7 +110,8 @@ function whyNot(
   blocks: readonly Block[],
   picture: FleetPicture,
 ): TemplateResult {
-  const reason = ({ kind, message, until }: Block) => {
+  const reason = (block: Block) => {
+    const [{ kind, until }, message] = [block, withoutCure(block)];
     const sharesLimit = (other: HostStatus): boolean =>
       kind === 'fleet_full' ||
       (kind === 'full' && other.group === host.group) ||

@@ -198,7 +198,7 @@ describe('the actions of the console', { skip: noBrowser }, () => {
     await page.getByText('Nothing needs attention.').waitFor();
   });
 
-  test('lists a blocked version once and a broken group with its reason, and resumes both', async (t) => {
+  test('shows a halted group and its blocked version as one card, and resumes both', async (t) => {
     await root.delete(keys.host('db-1'));
     for (const host of ['db-7', 'db-8', 'db-9']) {
       const failure = {
@@ -212,13 +212,14 @@ describe('the actions of the console', { skip: noBrowser }, () => {
     }
     await root.put(keys.breaker('db'), '{}');
     const page = await openAs(t, 'ada', '');
-    await shows(page.locator('.concern h3 a'), [
-      'Version 6.1.0-32-amd64 is blocked',
-      'Group db is halted',
-    ]);
-    for (const title of ['Version', 'Group db']) {
-      await button(concern(page, title).first(), 'Resume…').click();
-      await confirm(page, 'Resume');
+    for (const [title, action] of [
+      ['Group db is halted', 'Resume'],
+      ['Version 6.1.0-32-amd64 is blocked', 'Unblock'],
+    ] as const) {
+      await shows(page.locator('.concern h3 a'), [title]);
+      assert.equal(await page.getByText('lockstep reboot').count(), 0);
+      await button(concern(page, title), `${action}…`).click();
+      await confirm(page, action);
     }
     await page.getByText('Nothing needs attention.').waitFor();
   });
@@ -292,10 +293,9 @@ describe('the actions of the console', { skip: noBrowser }, () => {
     await shows(page.locator('.concern h3 a'), [
       /^Host db-1 has failed/,
       'Job mail has failed',
-      'Group db needs attention',
       'Long wait for the lock deploy',
     ]);
-    await shows(page.locator('header .count'), ['4 need attention']);
+    await shows(page.locator('header .count'), ['3 need attention']);
 
     await concern(page, 'Host db-1 has failed').getByRole('link', { name: 'Show db-1' }).click();
     await button(details(page), 'Release slot…').click();

@@ -46,10 +46,12 @@ const troubles = {
     first.remove();
     update(others);
   },
-  'the balancer leaves a host out': (_, [first, ...others]) => {
+  'the balancer leaves a host out': async (fleet, [first, ...others]) => {
     const why = 'HAProxy at 10.0.0.1:8404 shows db/db-1 in MAINT';
     first.inRotation = async () => ({ isGreen: false, why });
     update(others);
+    // Until then, it could be a deploy.
+    await fleet.pass(8 * minuteMs);
   },
   'reboots do not help': (_, [first]) => {
     first.needsReboot = async () => ({ needed: 'yes', reason: '/run/reboot-required' });

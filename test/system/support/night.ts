@@ -50,7 +50,7 @@ export async function writeHost(
     };
     return op.put(`${keys.history}00${entry.at}-${id}`, JSON.stringify(entry));
   });
-  const alive = op.put(keys.alive(id), '{"bootId":"boot-1","instance":"run-1"}');
+  const alive = op.put(keys.alive(id), '{"bootId":"boot-1","instance":"run-1","tellsFaults":true}');
   await client.txn({ success: [alive, op.put(keys.host(id), JSON.stringify(record)), ...rows] });
 }
 

@@ -31,17 +31,22 @@ function statusFrom(
 }
 
 test('signsOf returns the state of a host, and whether it is absent, paused or quarantined', () => {
+  const grant = { id: '1', at: now, startBy: now };
   const { hosts } = statusFrom(
     [
       { id: 'a', via: 'agent', state: 'waiting', request, loop: { cause: 'kernel', boots: 3 } },
       { id: 'b', via: 'agent', state: 'done' },
       { id: 'c' },
+      { id: 'd', via: 'agent', state: 'rebooting', request, grant },
+      { id: 'e', via: 'agent', state: 'overdue', request, grant },
     ],
     { [keys.hostPause('a')]: pause, [keys.alive('b')]: '{"bootId":"1","instance":"i"}' },
   );
   assert.deepEqual(
     hosts.map((host) => [host.id, ...signsOf(host)]),
     [
+      ['d', 'rebooting'],
+      ['e', 'overdue', 'absent'],
       ['a', 'waiting', 'absent', 'paused', 'quarantined'],
       ['b', 'done'],
       ['c', 'idle'],

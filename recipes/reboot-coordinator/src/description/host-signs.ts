@@ -16,10 +16,13 @@ export function signsOf(host: HostStatus): readonly HostSign[] {
   return [host.state, ...marksOf(host)];
 }
 
-export function marksOf({ isAlive, paused, isQuarantined }: HostStatus): readonly HostMark[] {
-  if (isAlive && paused === undefined && !isQuarantined) return noMarks;
+export function marksOf(host: HostStatus): readonly HostMark[] {
+  const { state, paused, isQuarantined } = host;
+  // A rebooting host is expected to be away until it becomes overdue.
+  const isAbsent = !host.isAlive && state !== 'rebooting';
+  if (!isAbsent && paused === undefined && !isQuarantined) return noMarks;
   return [
-    ...(isAlive ? [] : (['absent'] as const)),
+    ...(isAbsent ? (['absent'] as const) : []),
     ...(paused === undefined ? [] : (['paused'] as const)),
     ...(isQuarantined ? (['quarantined'] as const) : []),
   ];

@@ -13,7 +13,8 @@ export {
   type SettingRow,
   settingWords,
 } from '../policy/records/settings.ts';
-export { failedText, hostWord } from '../policy/sentences.ts';
+export { withoutCure } from '../policy/rules/block.ts';
+export { failedText, hostWord, listText } from '../policy/sentences.ts';
 export { hostsByGroup, openingText, unknownGroupText } from './group.ts';
 export { entryReason, historyLine, historySentence, logLine } from './history.ts';
 export {

@@ -23,13 +23,22 @@ export function stopReason(fleet: FleetState, { reason, failures }: Stop, about?
  * libc brings no newer version, so it needs that command.
  */
 export function stopCure(version: string): string {
-  const resume = `lockstep reboot resume --os-version ${versionWord(version)}`;
-  return `a newer version will roll out automatically; to retry this one, run: ${resume}`;
+  return `${newerVersionHint}; ${retryCure(version)}`;
+}
+
+export const newerVersionHint = 'a newer version will roll out automatically';
+
+export function retryCure(version: string): string {
+  return `to retry this one, run: lockstep reboot resume --os-version ${versionWord(version)}`;
+}
+
+export function resumeGroupCure(group: string): string {
+  return `fix the hosts, then run: lockstep reboot resume --group ${group}`;
 }
 
 /** A resumed group boots the same version again, unless that is stopped or paused. */
 export function groupCure(fleet: FleetState, group: string, { failures = [] }: Stop): string {
-  const resume = `fix the hosts, then run: lockstep reboot resume --group ${group}`;
+  const resume = resumeGroupCure(group);
   const isFree = (version: string): boolean =>
     !version.includes('=') &&
     !fleet.blockedVersions.has(version) &&

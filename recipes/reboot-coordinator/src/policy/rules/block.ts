@@ -40,10 +40,21 @@ export interface Block {
   readonly version?: string | undefined;
   /** The ID of the canary that is down, if that is the reason. Added in 1.4. */
   readonly canary?: string | undefined;
+  /** The end of `message`, if that is a command for which the console has a button. Added in 1.4. */
+  readonly cure?: string | undefined;
 }
 
 export function lasting(kind: BlockKind, message: string): Block {
   return { kind, message, isLasting: true };
+}
+
+export function withCure(block: Block, cure: string): Block {
+  return { ...block, message: `${block.message}; ${cure}`, cure };
+}
+
+/** Returns the message without the command that {@link withCure} has added. */
+export function withoutCure({ message, cure }: Block): string {
+  return cure === undefined ? message : message.slice(0, -`; ${cure}`.length);
 }
 
 /** `db-1 has failed on 6.1.0-32, so db-2 and db-3 are waiting`. Any other reason may end with its cure, and comes last. */
@@ -65,8 +76,8 @@ export function isOfWindows({ kind }: Block): boolean {
 export function pausedBlock(what: string, order: Order, scope: string, timeZone: string): Block {
   const { until } = order;
   const end = until === undefined ? '' : `, until ${localTimeText(until, timeZone)}`;
-  const message = `${what} is paused by ${orderText(order)}${end}; to continue, run lockstep reboot resume ${scope}`;
-  return { kind: 'paused', message };
+  const message = `${what} is paused by ${orderText(order)}${end}`;
+  return withCure({ kind: 'paused', message }, `to continue, run lockstep reboot resume ${scope}`);
 }
 
 export const noCoordinator: Block = {

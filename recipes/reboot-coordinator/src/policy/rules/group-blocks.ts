@@ -7,7 +7,7 @@ import { stateOf } from '../records/phases.ts';
 import type { PaceRecord, UnmetCondition } from '../records/records.ts';
 import { policyDefaults } from '../records/settings.ts';
 import { stopFor } from '../records/stops.ts';
-import { groupCure, stopReason } from '../stop-text.ts';
+import { groupCure, resumeGroupCure, stopReason } from '../stop-text.ts';
 import { type Block, lasting, pausedBlock } from './block.ts';
 import type { FleetCase, GroupCase } from './cases.ts';
 
@@ -71,7 +71,7 @@ export function openBreaker({ fleet, group, now }: GroupCase): Block | undefined
   const stop = group.breaker ?? stopFor(group.failures.values(), now);
   const cure = groupCure(fleet, group.name, stop);
   const message = `the rollout in ${group.title} is halted: ${stopReason(fleet, stop)}; ${cure}`;
-  return lasting('breaker_open', message);
+  return { ...lasting('breaker_open', message), cure: resumeGroupCure(group.name) };
 }
 
 export function gap({ group, now }: GroupCase): Block | undefined {

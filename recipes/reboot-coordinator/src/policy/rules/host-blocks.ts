@@ -19,8 +19,8 @@ import { type GroupPolicy, policyDefaults } from '../records/settings.ts';
 import { isOnlyForNewKernel, packagesOf } from '../records/stops.ts';
 import { hostWord, loopTexts } from '../sentences.ts';
 import { obstacleOf } from '../steps/unknown-need.ts';
-import { stopCure, stopReason } from '../stop-text.ts';
-import { type Block, lasting, pausedBlock } from './block.ts';
+import { newerVersionHint, retryCure, stopReason } from '../stop-text.ts';
+import { type Block, lasting, pausedBlock, withCure } from './block.ts';
 import type { HostCase, OwnCase } from './cases.ts';
 
 function timeZoneOf({ fleet, group }: OwnCase): string {
@@ -35,7 +35,7 @@ export function paused(what: OwnCase): Block | undefined {
 export function quarantined({ host: { record }, group }: OwnCase): Block | undefined {
   if (!isQuarantined(record, group.policy?.bootsMax)) return undefined;
   const { why, cure } = loopTexts(record);
-  return lasting('quarantined', `it is quarantined: ${why}; ${cure}`);
+  return withCure(lasting('quarantined', `it is quarantined: ${why}`), cure);
 }
 
 export function stoppedTarget(what: OwnCase): Block[] | undefined {
@@ -59,8 +59,7 @@ export function stoppedPackages({ fleet, host }: OwnCase): Block | undefined {
     const stopped = new Set(packagesOf(stop));
     const held = packages.filter((one) => stopped.has(one));
     if (held.length === 0) continue;
-    const message = `the update to ${packagesText(held)} is blocked: ${stopReason(fleet, stop, version)}; ${stopCure(version)}`;
-    return { ...lasting('version_blocked', message), version };
+    return blocked(fleet, version, `the update to ${packagesText(held)}`);
   }
   return undefined;
 }
@@ -71,15 +70,18 @@ export function versionBlocks(fleet: FleetState, version: string, timeZone: stri
   const scope = `--os-version ${versionWord(version)}`;
   const paused = fleet.pausedVersions.get(version);
   if (paused !== undefined) {
-    const block = pausedBlock(`version ${version}`, paused, scope, timeZone);
-    blocks.push({ ...block, kind: 'version_blocked' });
+    const { message } = pausedBlock(`version ${version}`, paused, scope, timeZone);
+    blocks.push({ kind: 'version_blocked', message });
   }
-  if (fleet.blockedVersions.has(version)) {
-    const reason = stopReason(fleet, fleet.versions.stopOf(version, 0), version);
-    const message = `version ${version} is blocked: ${reason}; ${stopCure(version)}`;
-    blocks.push({ ...lasting('version_blocked', message), version });
-  }
+  if (fleet.blockedVersions.has(version))
+    blocks.push(blocked(fleet, version, `version ${version}`));
   return blocks;
+}
+
+function blocked(fleet: FleetState, version: string, what: string): Block {
+  const reason = stopReason(fleet, fleet.versions.stopOf(version, 0), version);
+  const block = lasting('version_blocked', `${what} is blocked: ${reason}; ${newerVersionHint}`);
+  return withCure({ ...block, version }, retryCure(version));
 }
 
 /** Blocks a host that may reboot into a paused or blocked version. */
@@ -108,7 +110,7 @@ export function disconnected({ host, group }: OwnCase): Block | undefined {
     };
   }
   const cure = `start the agent, or if the host is gone, run: lockstep reboot decommission ${hostWord(host.record)}`;
-  return lasting('absent', `its agent is not connected; ${cure}`);
+  return withCure(lasting('absent', 'its agent is not connected'), cure);
 }
 
 export function unproven({ host, group }: OwnCase): Block | undefined {
@@ -126,7 +128,7 @@ export function red({ host: { health, ordered, record } }: OwnCase): Block | und
   if (health.cause === 'returning') return { kind: 'later', message: health.why };
   if (health.cause === 'balancer') return lasting('red', health.why);
   const cure = `fix the host, or if a reboot would fix it, run: lockstep reboot now ${hostWord(record)}`;
-  return lasting('red', `a check is failing (${health.why}); ${cure}`);
+  return withCure(lasting('red', `a check is failing (${health.why})`), cure);
 }
 
 export function obstacle({ host }: OwnCase): Block | undefined {
