@@ -39,6 +39,19 @@ export function withCanaryPeriod(
   return { ...host, trying, services: slot.services };
 }
 
+/** Adds the packages that the host was still testing to a new installation, so that it remains their canary. */
+export function withUntested(
+  { installed, trying }: RegisteredHost,
+  packages: readonly string[],
+): string[] {
+  const nameOf = (one: string): string | undefined => one.split('=')[0];
+  const replaced = new Set(packages.map(nameOf));
+  const untested = (installed?.packages ?? []).filter(
+    (one) => trying?.packages?.includes(one) && !replaced.has(nameOf(one)),
+  );
+  return [...packages, ...untested].slice(0, packagesMax);
+}
+
 /** A manual reboot counts against a recent update only if the host does not come back healthy. */
 export function withProbation(host: RegisteredHost, at: number): RegisteredHost {
   const { trying } = host;

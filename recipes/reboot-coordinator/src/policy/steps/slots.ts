@@ -21,7 +21,7 @@ import {
 import type { Grant, Verdict } from '../records/records.ts';
 import { policyDefaults } from '../records/settings.ts';
 import { blame, type EventContext } from './blame.ts';
-import { type NewBoot, withCanaryPeriod } from './canary-period.ts';
+import { type NewBoot, withCanaryPeriod, withUntested } from './canary-period.ts';
 import { unasked, withProof } from './health.ts';
 import { withClockRestarted, withClockResumed, withTimeLost, withVersion } from './healthy-time.ts';
 import { repeatsAfter } from './requests.ts';
@@ -232,7 +232,8 @@ export function finished(host: RegisteredHost, grant: string, at: number): Step 
   const isInPlace = slot.installed !== undefined && host.bootId === slot.bootId;
   const updatedAt = isUpdated && !isInPlace ? at : host.updatedAt;
   const packages = phase.lastFailure === undefined ? slot.installed : undefined;
-  const last = packages === undefined ? host.installed : { at, packages };
+  const last =
+    packages === undefined ? host.installed : { at, packages: withUntested(host, packages) };
   const kernelChangedAt = host.version === slot.version ? host.kernelChangedAt : updatedAt;
   const repeats = repeatsAfter(host, was, at);
   const next = { ...host, phase, updatedAt, kernelChangedAt, installed: last, repeats };
