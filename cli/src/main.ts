@@ -2,7 +2,7 @@ import { basename } from 'node:path';
 import { guardianArgument } from '@lockstep/client/internal/base';
 import { type Command, CommanderError } from 'commander';
 import { validCommands } from './help/verb-lists.ts';
-import { buildProgram } from './program.ts';
+import { commandNameIn, type Program, programWith } from './root-command.ts';
 import { withTwoDashes } from './serve/go-flags.ts';
 import {
   describeFailure,
@@ -18,7 +18,7 @@ import {
 
 /** Runs a command line. @returns the exit code; see `exitCodes`. */
 export async function run(args: readonly string[], io: Io): Promise<number> {
-  const program = buildProgram(io, args);
+  const program = await loadProgram(args, io);
   configure(program.command, io);
   let active = program.command;
   program.command.hook('preAction', (_, action) => {
@@ -42,6 +42,20 @@ export async function run(args: readonly string[], io: Io): Promise<number> {
     const failure = describeFailure(error, program.context());
     warn(io, failure.message);
     return failure.exitCode;
+  }
+}
+
+/** The commands that scripts run most often start without loading the declarations of all the others. */
+async function loadProgram(args: readonly string[], io: Io): Promise<Program> {
+  switch (commandNameIn(args)) {
+    case 'get':
+    case 'put':
+    case 'del':
+      return programWith({ verbs: (await import('./keys/keys.ts')).keyVerbs }, io, args);
+    case 'lock':
+      return programWith({ verbs: (await import('./locks/locks.ts')).lockVerbs }, io, args);
+    default:
+      return (await import('./program.ts')).buildProgram(io, args);
   }
 }
 

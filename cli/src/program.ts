@@ -1,7 +1,5 @@
-/** Defines the global options, and lists the verbs. */
+/** Lists all commands. */
 
-import { endpointsIn, inDns } from '@lockstep/client/internal/base';
-import { Command, Option } from 'commander';
 import { auth } from './auth/auth.ts';
 import { role } from './auth/role.ts';
 import { user } from './auth/user.ts';
@@ -12,31 +10,16 @@ import { configurationVerbs } from './configuration/configuration.ts';
 import { elect } from './elections/elect.ts';
 import { files } from './files/files.ts';
 import { helpVerbs } from './help/help.ts';
-import { helpLayout } from './help/layout.ts';
 import { jobs } from './jobs/jobs.ts';
 import { keyVerbs } from './keys/keys.ts';
 import { lease } from './leases/lease.ts';
 import { lockVerbs } from './locks/locks.ts';
 import { reboot } from './reboots/reboot.ts';
-import { type LocalAccess, localAccess } from './reboots/set-up/local-access.ts';
+import { localAccess } from './reboots/set-up/local-access.ts';
+import { type Program, programWith } from './root-command.ts';
 import { serveVerbs } from './serve/serve.ts';
-import { childEnvironment } from './shell/child-environment.ts';
-import {
-  addVerbs,
-  authOf,
-  type Context,
-  durationMs,
-  type Io,
-  type OutputFormat,
-  readTlsFiles,
-  type TlsFiles,
-  UsageError,
-  withExamples,
-} from './shell/index.ts';
+import type { Io } from './shell/index.ts';
 import { snapshot } from './snapshots/snapshot.ts';
-
-export const version = '1.3.0';
-const defaultEndpoint = '127.0.0.1:2379';
 
 const verbs = {
   'Rolling reboots:': [reboot],
@@ -50,138 +33,7 @@ const verbs = {
   'Help and completion:': helpVerbs,
 };
 
-interface GlobalOptions extends TlsFiles {
-  readonly endpoints?: string;
-  readonly discoverySrv?: string;
-  readonly discoverySrvName?: string;
-  readonly timeout: string;
-  readonly output: OutputFormat;
-  readonly user?: string;
-  readonly token?: string;
-}
-
-export interface Program {
-  readonly command: Command;
-  /** Returns the global options. */
-  context(): Context;
-  exitCode(): number;
-}
-
-/** @param args the command line. Verbs that it does not name get no options, which shortens the start. */
+/** @param args see {@link programWith}. */
 export function buildProgram(io: Io, args?: readonly string[]): Program {
-  let exitCode = 0;
-  const program = new Command('lockstep');
-  const context = (): Context => contextOf(program, io);
-  program
-    .description(
-      'Lockstep is a distributed coordination toolkit: locks, leader election, scheduled jobs, configuration and rolling reboots, built on a Raft key-value store with an etcd-compatible API.',
-    )
-    .usage('<command> [options]')
-    .configureHelp(helpLayout)
-    .version(version, '-V, --version', 'print the version')
-    .helpOption('-h, --help', 'print this help')
-    .helpCommand(false)
-    .option(
-      '--endpoints <list>',
-      `host:port,... or srv://DOMAIN (LOCKSTEP_ENDPOINTS; default: ${defaultEndpoint})`,
-    )
-    // For scripts of etcdctl; --endpoints accepts the same as srv://DOMAIN/NAME.
-    .addOption(new Option('--discovery-srv <domain>').hideHelp())
-    .addOption(new Option('--discovery-srv-name <name>').hideHelp())
-    .option(
-      '--cacert <file>',
-      'CA certificates for verifying members; enables TLS (LOCKSTEP_CACERT)',
-    )
-    .option('--cert <file>', 'client certificate (LOCKSTEP_CERT)')
-    .option('--key <file>', 'private key for --cert (LOCKSTEP_KEY)')
-    .option('--timeout <duration>', 'request timeout, such as 500ms or 1m', '5s')
-    .option('--user <name>', 'user, as NAME or NAME:PASSWORD (LOCKSTEP_USER)')
-    .option('--token <token>', 'auth token from an earlier login, instead of --user')
-    .addOption(
-      new Option('-w, --output <format>', 'output format: simple, json or, where supported, table')
-        .choices(['simple', 'json', 'table'])
-        .default('simple'),
-    );
-  const setExitCode = (code: number): void => {
-    exitCode = code;
-  };
-  const needsAll = args === undefined || args.includes('help') || args.includes('completion');
-  const needs = (command: Command): boolean =>
-    needsAll || args.includes(command.name()) || args.includes(command.alias());
-  addVerbs(program, verbs, { context, setExitCode, needs });
-  withExamples(program, firstSteps).addHelpText('after', furtherHelp);
-  return { command: program, context, exitCode: () => exitCode };
-}
-
-const firstSteps = `
-# start a single-member cluster, then use it from another shell
-lockstep serve
-lockstep put hello world
-lockstep get hello`;
-
-const furtherHelp = `
-Run "lockstep help commands" to list all commands, or "lockstep COMMAND --help" for details on one.
-For scripting, see "lockstep help environment" and "lockstep help exit-codes".`;
-
-interface GivenEndpoints {
-  readonly given: string;
-  /** The option or variable; undefined for the default endpoint. */
-  readonly from?: string;
-}
-
-/** Options take precedence over variables, and endpoints over a domain. @throws UsageError */
-function givenEndpoints(
-  { endpoints, discoverySrv, discoverySrvName }: Partial<GlobalOptions>,
-  env: Io['env'],
-): GivenEndpoints {
-  const name = discoverySrvName ?? env.LOCKSTEP_DISCOVERY_SRV_NAME;
-  if (endpoints !== undefined) {
-    if (discoverySrv === undefined) return { given: endpoints, from: '--endpoints' };
-    throw new UsageError('--endpoints and --discovery-srv cannot be used together');
-  }
-  if (discoverySrv !== undefined)
-    return { given: inDns(discoverySrv, name), from: '--discovery-srv' };
-  const variable = endpointsIn(env, name);
-  return variable ? { given: variable.value, from: variable.from } : { given: defaultEndpoint };
-}
-
-/** Returns undefined if the command line or the environment has any setting for a connection. */
-function localAccessFor(
-  { args: [group, verb = ''] }: Command,
-  options: Partial<GlobalOptions>,
-  env: Io['env'],
-): LocalAccess | undefined {
-  if (group !== 'reboot' || ['init', 'join', 'fleetlock', 'end-trial-boots'].includes(verb))
-    return undefined;
-  const isSet = (name: string): boolean =>
-    /^LOCKSTEP_(ENDPOINTS|DISCOVERY_SRV|USER|CACERT|CERT)$/.test(name) && Boolean(env[name]);
-  return Object.keys(options).length > 0 || Object.keys(env).some(isSet)
-    ? undefined
-    : localAccess();
-}
-
-function contextOf(command: Command, io: Io): Context {
-  const { timeout, output, ...options } = command.opts<GlobalOptions>();
-  const local = localAccessFor(command, options, io.env);
-  const env = local === undefined ? io.env : { ...io.env, ...local.variables };
-  const { given, from } = givenEndpoints(options, env);
-  const endpointsFrom = local?.path ?? from;
-  const list = given.split(',').map((endpoint) => endpoint.trim());
-  const named = list.filter((endpoint) => endpoint !== '');
-  const shared = { ...options, endpoints: endpointsFrom?.startsWith('--') ? given : undefined };
-  if (named.length === 0) {
-    throw new UsageError(
-      `${endpointsFrom} contains no endpoints; use host:port, for example ${defaultEndpoint}`,
-    );
-  }
-  return {
-    io,
-    endpoints: named,
-    endpointsFrom,
-    timeoutMs: durationMs(timeout, '--timeout'),
-    output,
-    tls: () => readTlsFiles(shared, env),
-    childEnv: () => childEnvironment(shared, io.env),
-    auth: authOf(shared, env),
-  };
+  return programWith({ verbs, localAccess }, io, args);
 }

@@ -1,6 +1,6 @@
 /**
- * Declares verbs and groups of verbs. Every start loads the files that declare verbs, so they load the client, the
- * recipes and long work with `await import(...)`.
+ * Declares commands and groups of commands. Most runs load every file that declares one, so those files load the
+ * client, the recipes and large implementations with `await import(...)`.
  */
 
 import type { Command } from 'commander';
@@ -170,7 +170,7 @@ interface Group {
 }
 
 /** A list, or a list for each heading in the help. */
-type Verbs = Verb[] | Readonly<Record<string, readonly Verb[]>>;
+export type Verbs = Verb[] | Readonly<Record<string, readonly Verb[]>>;
 
 export function group({ name, summary, place, description, hasHelpVerb, verbs }: Group): Verb {
   return (parent, shell) => {
