@@ -1,2 +1,3 @@
 #!/usr/bin/env node
-import '@lockstep/cli/bin/lockstep.js';
+// Works both as CommonJS, which it is in a clone, and as an ES module, which it is in the npm package.
+void import('@lockstep/cli/bin/lockstep.js');

@@ -31,10 +31,13 @@ export async function bundle(options) {
 /** Writes the files of {@link bundle} into a folder of their own. */
 export async function writeBundle(options) {
   const { outdir, entryPoints } = options;
-  const outputFiles = await bundle(options);
-
-  // Renames whole files into place, the entry points last, because they name the others and may be loaded at any moment.
   const entries = Object.keys(entryPoints).map((name) => join(outdir, `${name}.js`));
+  await replaceBundle(outdir, await bundle(options), entries);
+}
+
+/** Replaces the bundle in `outdir` without disturbing the programs that run from it. */
+export async function replaceBundle(outdir, outputFiles, entries) {
+  // Renames whole files into place, the entry points last, because they name the others and may be loaded at any moment.
   const files = outputFiles.toSorted((a, b) => entries.indexOf(b.path) - entries.indexOf(a.path));
   await mkdir(outdir, { recursive: true });
   const lastBuild = await changedAt(files[0].path);
@@ -50,13 +53,14 @@ export async function writeBundle(options) {
   }
 }
 
-/** Deletes the files that {@link writeBundle} has kept for running programs, in a copy of its folder. */
+/** Deletes the files that {@link replaceBundle} has kept for running programs, in a copy of its folder. */
 export async function removeEarlierBuild(folder) {
   const names = await readdir(folder);
-  const used = new Set(names.filter((name) => !/-[A-Z0-9]{8}\.js$/.test(name)));
+  const used = new Set(names.filter((name) => !/-[A-Z0-9]{8}\.c?js$/.test(name)));
   for (const name of used) {
-    const text = await readFile(join(folder, name), 'utf8');
-    for (const [, other] of text.matchAll(/"\.\/([\w.-]+-[A-Z0-9]{8}\.js)"/g)) used.add(other);
+    // A string may continue on the next line.
+    const text = (await readFile(join(folder, name), 'utf8')).replaceAll('\\\n', '');
+    for (const [, other] of text.matchAll(/"\.\/([\w.-]+-[A-Z0-9]{8}\.c?js)"/g)) used.add(other);
   }
   for (const name of names) if (!used.has(name)) await rm(join(folder, name));
 }

@@ -1,16 +1,21 @@
-// Bundles the command into cli/dist/command. Each verb has a file of its own, which other verbs do not load.
+// Bundles the CLI into cli/dist/command. Its code caches fit only this Node, so they go to a folder that is not published.
 import { join } from 'node:path';
-import { writeBundle } from './bundle.js';
+import { replaceBundle } from './bundle.js';
+import { cliChunks, launcher } from './cli-chunks.js';
+import { writeCodeCaches } from './code-caches.js';
 import { root } from './libraries.js';
 
-await writeBundle({
-  outdir: join(root, 'cli/dist/command'),
-  entryPoints: { main: join(root, 'cli/src/main.ts') },
+const chunks = join(root, 'cli/dist/command');
+const { files, entries } = await cliChunks({
+  outdir: chunks,
   // The server is a bundle already. The client and the recipes are not: as modules, they would make each start of the
   // command about 60 % more expensive.
   external: ['@lockstep/server', 'yaml'],
-  // Bundled CommonJS packages load Node's modules with `require`.
-  banner: {
-    js: "import { createRequire as requireFrom } from 'node:module';\nconst require = requireFrom(import.meta.url);",
-  },
 });
+const main = {
+  path: join(chunks, 'main.cjs'),
+  contents: await launcher('runFromFolder', entries.main),
+};
+await replaceBundle(chunks, [...files, main], [main.path]);
+const caches = join(root, 'cli/dist/code-cache');
+await writeCodeCaches({ node: process.execPath, chunks, caches, files, entries });

@@ -1,12 +1,14 @@
 // Builds the command as a single executable for hosts without Node: `npm run build:executable [-- --node PATH --output PATH]`.
 // The executable contains the given Node, by default the one that runs this script.
 import { execFileSync } from 'node:child_process';
-import { chmod, copyFile, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
+import { chmod, copyFile, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { build } from 'esbuild';
 import { inject } from 'postject';
 import { alias } from './bundle.js';
+import { cliChunks, launcher } from './cli-chunks.js';
+import { writeCodeCaches } from './code-caches.js';
 import { sentinelFuse, versionOfContainedNode, whyUnmaintained } from './contained-node.js';
 import { root } from './libraries.js';
 import { licenses } from './licenses.js';
@@ -42,25 +44,18 @@ const shared = {
   logLevel: 'warning',
   absWorkingDir: root,
 };
-const main = join(parts, 'main.cjs');
-await build({
-  ...shared,
-  stdin: {
-    contents: "import { runProcess } from './cli/src/main.ts'; runProcess();",
-    resolveDir: root,
-  },
-  outfile: main,
-  format: 'cjs',
-  // A single executable supports neither `import()` nor `import.meta`.
-  supported: { 'dynamic-import': false },
-  define: {
-    'import.meta.url': 'moduleUrl',
-    // Disable the optional native addons of `ws`: a single executable cannot contain them.
-    'process.env.WS_NO_BUFFER_UTIL': 'true',
-    'process.env.WS_NO_UTF_8_VALIDATE': 'true',
-  },
-  banner: { js: "const moduleUrl = require('node:url').pathToFileURL(process.execPath).href;" },
+const { files, entries } = await cliChunks({
+  outdir: parts,
+  entryPoints: { server: join(root, 'server/src/main.ts') },
 });
+const chunks = join(parts, 'chunks');
+const caches = join(parts, 'code-cache');
+await rm(chunks, { recursive: true, force: true });
+await mkdir(chunks);
+for (const { name, contents } of files) await writeFile(join(chunks, name), contents);
+await writeCodeCaches({ node: values.node, chunks, caches, files, entries });
+const main = join(parts, 'main.cjs');
+await writeFile(main, await launcher('runFromExecutable', entries.main));
 const bcrypt = join(parts, 'bcrypt.js');
 await build({
   ...shared,
@@ -83,14 +78,16 @@ await build({
 });
 
 const blob = join(parts, 'blob');
-const page = join(root, 'server/dist/console');
-const assets = (await readdir(page)).map((name) => [name, join(page, name)]);
+const assets = { 'bcrypt.js': bcrypt, 'schema-thread.js': schemaThread };
+for (const folder of [join(root, 'server/dist/console'), chunks, caches]) {
+  for (const name of await readdir(folder)) assets[name] = join(folder, name);
+}
 const config = {
   main,
   output: blob,
   disableExperimentalSEAWarning: true,
   useCodeCache: true,
-  assets: { ...Object.fromEntries(assets), 'bcrypt.js': bcrypt, 'schema-thread.js': schemaThread },
+  assets,
 };
 const configFile = join(parts, 'config.json');
 await writeFile(configFile, JSON.stringify(config));

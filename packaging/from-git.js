@@ -38,5 +38,5 @@ async function prepareForPnpm() {
   await addDependencies(dist, await copyParts(dist));
   const command = join(root, 'bin/lockstep.js');
   await copyFile(command, join(dist, 'command.mjs'));
-  await writeFile(command, "#!/usr/bin/env node\nimport '../dist/command.mjs';\n");
+  await writeFile(command, "#!/usr/bin/env node\nimport('../dist/command.mjs');\n");
 }

@@ -26,6 +26,8 @@ const manifests = new Map(
     .filter((file) => /(^|\/)package\.json$/.test(file))
     // The tools of other projects, for one test.
     .filter((file) => !file.startsWith('test/system/'))
+    // These only make the launchers CommonJS.
+    .filter((file) => !/(^|\/)bin\/package\.json$/.test(file))
     .map((file) => [file.replace(/\/?package\.json$/, ''), JSON.parse(read(file)) as Manifest]),
 );
 

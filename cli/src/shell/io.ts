@@ -77,8 +77,8 @@ export const processIo: Io = {
   dropUnwritable() {
     if (unattended !== undefined) return;
     unattended = {
-      stdout: streamTo(standardOutput, process.stdout),
-      stderr: streamTo(standardError, process.stderr),
+      stdout: streamTo(() => standardOutput, process.stdout),
+      stderr: streamTo(() => standardError, process.stderr),
     };
     process.once('exit', replaceClosedTerminals);
   },
@@ -94,10 +94,14 @@ function replaceClosedTerminals(): void {
   }
 }
 
-function streamTo(output: ProcessOutput, { isTTY, columns, rows }: OutputStream): OutputStream {
+/** @param output not called before the first write: in the bundle, it loads a module of the server. */
+function streamTo(
+  output: () => ProcessOutput,
+  { isTTY, columns, rows }: OutputStream,
+): OutputStream {
   const stream = new Writable({
     write(chunk, _, done) {
-      output.write(chunk, ({ count, reason }) =>
+      output().write(chunk, ({ count, reason }) =>
         warn(
           processIo,
           `${count === 1 ? '1 line of output was' : `${count} lines of output were`} lost: ${reason}`,

@@ -37,4 +37,8 @@ test("a build of the command keeps the previous build's files, which running com
     txn(third),
     txn(second).filter((name) => !first.includes(name)),
   );
+  assert.deepEqual(
+    txn(readdirSync(join(project, 'cli/dist/code-cache'))),
+    txn(third).map((name) => `${name}.cache`),
+  );
 });
