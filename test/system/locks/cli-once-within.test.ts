@@ -102,7 +102,7 @@ describe('a command under cron', () => {
       proxy.restore();
       const { exitCode, stderr } = await running.done;
       assert.equal(exitCode, isSkipped ? 0 : 3);
-      assert.equal(/another host started it/.test(stderr), isSkipped, stderr);
+      assert.equal(/another host already started it/.test(stderr), isSkipped, stderr);
     });
   }
 });
