@@ -62,8 +62,10 @@ test('a chunk runs as written if its cache is missing, truncated or from another
   const source = "module.exports = 'nëw';";
   const own = cacheOf(source);
   const other = cacheOf("module.exports = 'öld';");
-  for (const read of [missing, () => own, () => own.subarray(0, -40), () => other]) {
-    assert.equal(loaderOf(source, read).require('./a.cjs'), 'nëw');
+  const reads = [missing, () => own, () => own.subarray(0, -40), () => other];
+  for (const [index, read] of reads.entries()) {
+    // V8 would ignore the cache of a file name and source that it has already compiled.
+    assert.equal(loaderOf(source, read).require(`./${index}.cjs`), 'nëw');
   }
 });
 
