@@ -19,6 +19,7 @@ import { nodeLatin1 } from './io/node-latin1.ts';
 import { SystemClock } from './io/system-clock.ts';
 import { directoryFailed, SystemDisk } from './io/system-disk.ts';
 import { TcpPeerNetwork } from './io/tcp-peer-network.ts';
+import { latestMembers } from './member/bootstrap.ts';
 import type { MemberEvent, MemberEvents } from './member/events.ts';
 import { Member } from './member/member.ts';
 import { handOver } from './member/membership/hand-over.ts';
@@ -31,6 +32,7 @@ import { type Closers, closeAll, openClientPort, serveClients } from './start/cl
 import type { DataHost } from './start/data.ts';
 import { enableAuth } from './start/enable-auth.ts';
 import { type Log, type Logger, logOver, openLog, openServeLog } from './start/log.ts';
+import { hasPeers, type ManagedHost } from './start/managed-host.ts';
 import { memberOptions, requestLimitsOf } from './start/member-options.ts';
 import { heapBytesMax } from './start/memory.ts';
 import { listenForPeers, settlePeerPort } from './start/peer-port.ts';
@@ -112,9 +114,10 @@ export async function startMember(options: StartOptions = {}): Promise<RunningMe
 export async function runMember(
   config: MemberConfig,
   log: Log = openServeLog(config),
+  managed?: ManagedHost,
 ): Promise<RunningMember> {
   try {
-    return await openMember(config, log);
+    return await openMember(config, log, managed);
   } catch (error) {
     log.process('failed', messageOf(error));
     throw error;
@@ -126,9 +129,14 @@ interface MemberHost {
   readonly disk: SystemDisk;
   readonly credentials: SystemCredentials;
   readonly closers: Closers;
+  readonly managed: ManagedHost | undefined;
 }
 
-async function openMember(config: MemberConfig, log: Log): Promise<RunningMember> {
+async function openMember(
+  config: MemberConfig,
+  log: Log,
+  managed: ManagedHost | undefined,
+): Promise<RunningMember> {
   refuseEtcdDirectory(config.dataDir);
   const credentials = await openCredentials(config);
   const disk = new SystemDisk(config.dataDir);
@@ -136,7 +144,7 @@ async function openMember(config: MemberConfig, log: Log): Promise<RunningMember
   const closers: Closers = [() => lock.release(), () => credentials.close()];
   try {
     refuseUnfinished(disk);
-    return await serveMember(config, { log, disk, credentials, closers });
+    return await serveMember(config, { log, disk, credentials, closers, managed });
   } catch (error) {
     await closeAll(closers);
     throw error;
@@ -144,7 +152,7 @@ async function openMember(config: MemberConfig, log: Log): Promise<RunningMember
 }
 
 async function serveMember(config: MemberConfig, host: MemberHost): Promise<RunningMember> {
-  const { log, disk, credentials, closers } = host;
+  const { log, disk, credentials, closers, managed } = host;
   const clock = new SystemClock();
   const tls = await openTls(config, log);
   closers.push(async () => tls.close());
@@ -161,6 +169,7 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
     walFailed: (error) => member?.fail(error),
     setAside: () => setAside(config.dataDir),
     bound: (address) => withPort(address, boundFirst),
+    whyNoBootstrap: managed?.whyNoBootstrap,
   };
   const { recovered, peerAddress: advertised } = await openOwnData(config, data);
   const { address: peerAddress, whyNoPeers } = await settlePeerPort(
@@ -183,6 +192,10 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
   const options = memberOptions(config, recovered, individual, progress);
   const running = new Member(options, { clock, network }, recovered);
   member = running;
+  const { memberId } = recovered.identity;
+  managed?.recordMembership(hasPeers(latestMembers(recovered), memberId));
+  progress.onMembersChanged = () =>
+    managed?.recordMembership(hasPeers(running.machine.members.list(), memberId));
   const closeMember = (): Promise<void> => new Promise((resolve) => running.close(resolve));
   progress.beforeClosing = async (error) => {
     await closeMember();
@@ -206,7 +219,7 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
   const ready = progress.untilReady((signal) => enableAuth(service, config.rootPassword, signal));
   const started = `member ${config.name} is serving clients on ${address} and peers on ${peerAddress}`;
   log.process('started', started, {
-    memberId: recovered.identity.memberId,
+    memberId,
     clusterId: recovered.identity.clusterId,
     clientAddress: address,
     peerAddress,
@@ -235,6 +248,7 @@ class MemberProgress implements MemberEvents {
   readonly failure: Promise<Error>;
   /** Called after a failure, before the network and the data directory are closed. Returns whether a successor can start. */
   beforeClosing: (error: Error) => Promise<boolean> = async () => false;
+  onMembersChanged = (): void => {};
   readonly #log: Log;
   readonly #closers: Closers;
   readonly #leader: Promise<void>;
@@ -255,6 +269,7 @@ class MemberProgress implements MemberEvents {
 
   happened(event: MemberEvent): void {
     this.#log.member(event);
+    if (event.name === 'members_changed') this.onMembersChanged();
     if (event.name === 'became_leader' || event.name === 'leader_elected') this.#leaderFound();
   }
 

@@ -1,13 +1,13 @@
 import { resolve } from 'node:path';
 import type { GatewayConfig, MemberConfig } from '@lockstep/server/internal/config';
-import type { MergedSettings } from '@lockstep/server/internal/etcd-settings';
 import { type Io, warn } from '../shell/index.ts';
+import type { GivenMember } from './member-config.ts';
 
 /** `serve --check`: checks the files of a member and returns what the member would do. @throws Error */
 export async function checkedStart(
   io: Io,
-  config: MemberConfig,
-  selfSigned: MergedSettings['selfSigned'],
+  { config, selfSigned }: GivenMember,
+  isManaged: boolean,
 ): Promise<string> {
   const { checkMember } = await import('@lockstep/server/internal/start');
   // The member creates these certificates when it starts.
@@ -15,7 +15,7 @@ export async function checkedStart(
   const { isNew, warnings } = await checkMember(Object.assign({}, config, ...created));
   for (const warning of warnings) warn(io, warning);
   return `The settings are valid. Member "${config.name}" would
-  ${isNew ? firstStart(config) : `resume from the data in ${resolve(config.dataDir)}`}
+  ${isNew ? firstStart(config, isManaged) : `resume from the data in ${resolve(config.dataDir)}`}
   serve clients at ${place(config.clientTls, config.advertise, [config.listen, ...config.alsoListen])}
   serve other members at ${place(config.peerTls, config.peerAdvertise, [config.peerListen])}${config.isPeerPortOnlyForPeers ? ' (loopback only until it has peers)' : ''}
 ${config.rootPassword === undefined ? '' : '  enable authentication\n'}`;
@@ -32,12 +32,17 @@ export async function checkedGateway(io: Io, config: GatewayConfig): Promise<str
 `;
 }
 
-function firstStart({ dataDir, initialCluster, join, discoverySrv }: MemberConfig): string {
+function firstStart(
+  { dataDir, initialCluster, join, discoverySrv }: MemberConfig,
+  isManaged: boolean,
+): string {
   const directory = `with a new data directory at ${resolve(dataDir)}`;
   if (discoverySrv !== undefined) {
     return `discover its cluster through the DNS records for ${discoverySrv} and start ${directory}`;
   }
   if (join !== undefined) return `join the cluster at ${join.join(', ')} ${directory}`;
+  if (isManaged && initialCluster.length === 1)
+    return `exit unless a running cluster has added it, because ${resolve(dataDir)} has no data`;
   const names = initialCluster.map(({ name }) => `"${name}"`).join(', ');
   return `start a new cluster${initialCluster.length === 1 ? '' : ` of ${names}`} ${directory}`;
 }

@@ -11,6 +11,7 @@ export type MemberOptions = Readonly<
 
 export interface GivenMember extends Pick<MergedSettings, 'selfSigned'> {
   readonly config: MemberConfig;
+  readonly configFile: string | undefined;
   readonly warnings: readonly string[];
 }
 
@@ -53,6 +54,7 @@ export async function readConfig(
   const rootPassword = await rootPasswordOf(io.env);
   return {
     config: { ...config, rootPassword },
+    configFile: path,
     selfSigned,
     warnings: [
       ...warnings,

@@ -9,6 +9,7 @@ import { ownCommand } from '../shell/own-command.ts';
 import { SystemdNotifications } from '../systemd/notifications.ts';
 import { checkedGateway, checkedStart } from './check.ts';
 import { optimiseEarly } from './early-optimisation.ts';
+import { managedHostOf } from './managed-host.ts';
 import { type MemberOptions, readConfig } from './member-config.ts';
 import { createSelfSigned } from './self-signed.ts';
 
@@ -35,12 +36,13 @@ export async function runServer({ io }: Context, options: MemberOptions): Promis
     });
   }
   const { config, selfSigned } = given;
-  if (isCheck) return { text: await checkedStart(io, config, selfSigned) };
+  const managed = await managedHostOf(io, given.configFile);
+  if (isCheck) return { text: await checkedStart(io, given, managed !== undefined) };
   await createSelfSigned(selfSigned, config);
   const { runMember } = await import('@lockstep/server/internal/start');
   return runUntilStopped(io, {
     kind: 'member',
-    start: () => runMember(config),
+    start: () => runMember(config, undefined, managed),
     greetingOf: ({ clientAddress }) => greeting(config, clientAddress, io.env),
   });
 }

@@ -71,6 +71,11 @@ export async function startUnit(machine: Machine, unit: string): Promise<void> {
   await machine.run('systemctl', 'enable', '--now', '--no-block', unit);
 }
 
+/** Also ends a restart loop, whose attempts hold the ports and the data directory. */
+export async function stopUnit(machine: Machine, unit: string): Promise<void> {
+  await machine.run('systemctl', 'stop', unit);
+}
+
 export async function hasExited(machine: Machine, unit: string): Promise<boolean> {
   const result = await machine.run('systemctl', 'show', '--property=Result', '--value', unit);
   return result.trim() !== 'success';

@@ -15,9 +15,12 @@ export function hasOwnSettings(settings: string | undefined): boolean {
   return activeLines(settings).some((line) => !packagedLines.includes(line));
 }
 
+/** The file system creates these, or a member that fails to start. */
+const notData = /^(lost\+found|lock\.(info|sock)|\.writable-\d+|gave-way\.txt)$/;
+
 export function namesIn(folder: string): Promise<string[]> {
   return readdir(folder).then(
-    (names) => names.filter((name) => name !== 'lost+found'),
+    (names) => names.filter((name) => !notData.test(name)),
     (error: NodeJS.ErrnoException) => {
       if (error.code !== 'ENOENT') throw error;
       return [];

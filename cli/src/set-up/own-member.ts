@@ -6,12 +6,22 @@ import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Auth, LockstepError, UnauthenticatedError } from '@lockstep/client';
+import { bootstrapCluster, hasMemberData } from '@lockstep/server/internal/start';
 import { type Authority, createAuthority } from '../certificates/certificate.ts';
 import { type Context, isSilence, UsageError, withClient } from '../shell/index.ts';
+import { soleConfigOf } from '../snapshots/restore.ts';
 import { type Access, contextOf } from './access.ts';
 import { adminAccess, adminFile, authorityIn, outdatedPassword } from './admin-file.ts';
 import { type Changes, type PlannedFile, publicMode, readIfAny, secretMode } from './changes.ts';
-import { hasExited, logOf, type Machine, memberUnit, startUnit } from './machine.ts';
+import {
+  hasExited,
+  isActive,
+  logOf,
+  type Machine,
+  memberUnit,
+  startUnit,
+  stopUnit,
+} from './machine.ts';
 import {
   checkPorts,
   type MemberAddress,
@@ -26,6 +36,7 @@ import {
   ofMember,
   settingsFile,
 } from './member-files.ts';
+import { newMembershipRecord, pastMembership } from './membership-record.ts';
 import type { Paths } from './paths.ts';
 import { assignment, isMarked, markIn, markOf } from './settings-file.ts';
 
@@ -49,12 +60,12 @@ const rejoin =
  * @throws Error if the host has a store or settings that `init` has not made.
  */
 export async function planMember(
-  { paths }: Machine,
+  machine: Machine,
   given: string | undefined,
   withOtherStore: string,
 ): Promise<OwnMember> {
+  const { paths } = machine;
   const [settings, access] = [await readIfAny(paths.member), await adminAccess(paths)];
-  const hasData = (await namesIn(paths.data)).length > 0;
   const hasSettings = hasOwnSettings(settings);
   // The file of the administrator is written last.
   if (access !== undefined) {
@@ -63,6 +74,8 @@ export async function planMember(
         `${paths.member} no longer contains the settings written by init: restore the file\n  ${rejoin}\n  if all members are lost, run "lockstep member init --restore BACKUP"\n  to start over, delete ${paths.settings} and ${paths.data}`,
       );
     }
+    const hasData = hasMemberData(paths.data) || (await isActive(machine, memberUnit));
+    if (!hasData) await checkWasAlone(paths, settings);
     checkSameAddress(paths, access, given);
     return { access, files: [], hasData };
   }
@@ -73,7 +86,7 @@ export async function planMember(
   const refuse = (what: string): never => {
     throw new Error(`${what} that init did not create, so nothing was changed; ${withOtherStore}`);
   };
-  if (hasData) refuse(`${paths.data} contains data`);
+  if ((await namesIn(paths.data)).length > 0) refuse(`${paths.data} contains data`);
   if (!isMarked(settings)) {
     if (hasSettings) refuse(`${paths.member} contains settings`);
     const { ca, caKey, memberCert, memberKey, rootPassword, dropIn, admin } = paths;
@@ -82,16 +95,33 @@ export async function planMember(
     );
     if (foreign !== undefined) refuse(`${foreign} is an existing file`);
   }
-  return { ...newMember(paths, await freeAddress(given, withOtherStore)), hasData };
+  return { ...newMember(paths, await freeAddress(given, withOtherStore)), hasData: false };
+}
+
+/** @throws Error unless this member is known to have always been alone, because other members may still be serving. */
+async function checkWasAlone(paths: Paths, settings: string | undefined): Promise<void> {
+  const past = markIn(settings) === 'member join' ? 'multiple' : await pastMembership(paths);
+  if (past === 'single') return;
+  const lines = [
+    `this member has no data and its cluster ${past === 'multiple' ? 'has had' : 'may have'} other members, so nothing was changed: a new, empty cluster could cause split brain`,
+    rejoin,
+    'if all members are lost, run "lockstep member init --restore BACKUP"',
+    past === 'multiple'
+      ? `to start over with a new CA, delete ${paths.admin} and ${paths.data}`
+      : `if it never had other members, write "single" to ${paths.membership} and rerun init`,
+  ];
+  throw new Error(lines.join('\n  '));
 }
 
 /** Plans the member for the backup of a lost store. It has the CA of that store, which the clients trust. */
 export async function planSuccessor(
-  paths: Paths,
+  machine: Machine,
   given: string | undefined,
   kept: Access,
 ): Promise<OwnMember> {
+  const { paths } = machine;
   const ca = await authorityIn(paths);
+  await stopUnit(machine, memberUnit);
   const address = await freeAddress(given, 'alternatively, stop that program');
   const endpoints = [address.client];
   const files = [
@@ -140,6 +170,7 @@ function newMember(paths: Paths, address: MemberAddress): Omit<OwnMember, 'hasDa
     { path: paths.ca, text: ca.cert, mode: publicMode },
     { path: paths.caKey, text: ca.key, mode: secretMode },
     ...loginFiles(paths, address, ca, password),
+    newMembershipRecord(paths),
     { path: paths.admin, text: marked(admin), mode: secretMode },
   ];
   const login = { name: 'root', password };
@@ -176,17 +207,29 @@ function marked(lines: readonly string[]): string {
 interface Start {
   readonly machine: Machine;
   readonly changes: Changes;
-  readonly beforeStart?: (() => Promise<void>) | undefined;
+  /** The path of a backup that replaces the empty store of a new cluster. */
+  readonly restore?: string | undefined;
+}
+
+/** The only step that creates a cluster on this host. The service never does. */
+async function createCluster({ io }: Context, paths: Paths, file: string | undefined) {
+  // The service does not see the variables of this shell.
+  const config = await soleConfigOf({ ...io, env: {} }, { config: paths.member });
+  if (file === undefined) return bootstrapCluster(config);
+  const { restoreBackup } = await import('@lockstep/server/backup');
+  const { walSegmentBytes: segmentBytes } = config;
+  await restoreBackup({ ...config, file, segmentBytes, revisionBump: 'clock', inPlace: true });
 }
 
 /** Writes the files, starts the service, and resolves when the member answers. */
 export async function startMember(
   context: Context,
   { access, files, hasData }: OwnMember,
-  { machine, changes, beforeStart }: Start,
+  { machine, changes, restore }: Start,
 ): Promise<void> {
   const { data } = machine.paths;
   if (files.length > 0) changes.onFailure(() => machine.run('systemctl', 'daemon-reload'));
+  if (!hasData) await stopUnit(machine, memberUnit);
   for (const file of files) await changes.write(file);
   if (files.length > 0 && !hasData) {
     changes.onFailure(async () => {
@@ -194,7 +237,7 @@ export async function startMember(
       for (const name of await namesIn(data)) await rm(join(data, name), { recursive: true });
     });
   }
-  await beforeStart?.();
+  if (!hasData) await createCluster(context, machine.paths, restore);
   await startUnit(machine, memberUnit);
   const end = Date.now() + startMsMax;
   for (;;) {

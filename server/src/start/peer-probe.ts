@@ -20,6 +20,8 @@ export interface AskingHost extends SurveyPorts {
   readonly disk: Disk;
   /** Returns the address with the port that was bound. */
   readonly bound: (address: string) => string;
+  /** Set if a member without a data directory must not create a cluster. */
+  readonly whyNoBootstrap?: string | undefined;
 }
 
 /**
@@ -34,7 +36,10 @@ export async function probePeers(
   recovered: Recovered | undefined,
 ): Promise<ClusterMember | undefined> {
   const { disk } = host;
-  const starter = starterOf(config, host.bound(config.peerAdvertise), recovered);
+  const starter = {
+    ...starterOf(config, host.bound(config.peerAdvertise), recovered),
+    whyNoBootstrap: recovered === undefined ? host.whyNoBootstrap : undefined,
+  };
   const earlier = readGaveWay(disk);
   const { verdict, others } = await survey(config, host, starter, earlier);
   if (verdict.kind !== 'serve' || starter.self.stage === 'empty') {

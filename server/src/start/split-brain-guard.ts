@@ -11,6 +11,8 @@ export interface Starter {
   readonly fellows: readonly string[];
   /** The peer addresses in its settings. */
   readonly listed: readonly string[];
+  /** Set if the member must not create a cluster. */
+  readonly whyNoBootstrap?: string | undefined;
 }
 
 export type Verdict =
@@ -27,9 +29,12 @@ export function verdictOf(starter: Starter, others: readonly Presence[]): Verdic
 }
 
 /** An empty member that is not alone cannot begin a store without all the others: see `Joining`. */
-function verdictOfEmpty({ self, isAlone }: Starter, others: readonly Presence[]): Verdict {
+function verdictOfEmpty(starter: Starter, others: readonly Presence[]): Verdict {
+  const { self, isAlone, whyNoBootstrap } = starter;
+  if (!isAlone) return serve;
   const rival = others.find(hasServed);
-  if (!isAlone || rival === undefined) return serve;
+  if (rival === undefined)
+    return whyNoBootstrap === undefined ? serve : { kind: 'stop', sentence: whyNoBootstrap };
   const sentence =
     `${self.name} has no data, and starting it would cause split brain: ${titleOf(rival)} ` +
     `belongs to a cluster that already has a member at this address. ${joinAdvice(self)}`;

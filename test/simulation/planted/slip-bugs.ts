@@ -6,7 +6,7 @@ export const slipBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'server/src/start/split-brain-guard.ts',
-        find: '!isAlone || rival === undefined',
+        find: 'rival === undefined',
         replace: 'true',
       },
     ],

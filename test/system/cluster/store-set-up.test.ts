@@ -1,7 +1,15 @@
 /** `lockstep member init`, `invite` and `join`, with real members. A slip leaves nothing half done. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { appendFileSync, cpSync, existsSync, readFileSync, rmSync, statSync } from 'node:fs';
+import {
+  appendFileSync,
+  cpSync,
+  existsSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { createServer } from 'node:net';
 import { describe, type TestContext, test } from 'node:test';
 import type { MemberInfo } from '@lockstep/client';
@@ -54,6 +62,13 @@ async function destroy(host: Host): Promise<void> {
     await service.ended();
   }
   host.services.clear();
+}
+
+function copySecrets(from: Host, to: Host): void {
+  for (const name of ['ca', 'caKey'] as const) cpSync(from.paths[name], to.paths[name]);
+  write(to.root, {
+    'etc/lockstep/admin.env': readFileSync(from.paths.admin, 'utf8').replaceAll(from.root, to.root),
+  });
 }
 
 describe('the set-up of a store', { concurrency: 2 }, () => {
@@ -124,7 +139,8 @@ describe('the set-up of a store', { concurrency: 2 }, () => {
     appendFileSync(a.paths.member, 'log-level: info\n');
     await destroy(a);
     rmSync(a.paths.data, { recursive: true });
-    await assert.rejects(a.memberInit(a.address), /split brain.*rejoin this one/s);
+    assert.match(await a.failedRestart(), /would cause split brain/);
+    await assertRefused(a, () => a.memberInit(a.address), /split brain.*rejoin this one/s);
     assert.match(await add(a, a), /3 voters and can tolerate/);
     assert.match(readFileSync(a.paths.member, 'utf8'), /^log-level: info$/m);
 
@@ -133,15 +149,46 @@ describe('the set-up of a store', { concurrency: 2 }, () => {
     assert.equal((await membersAt(a)).length, 3);
   });
 
+  test('a removed first member creates no cluster, even if the others were invited elsewhere', async (t) => {
+    const [a, b, admin] = [await firstHost(t), await newHost(t), await newHost(t)];
+    copySecrets(a, admin);
+    await add(admin, b);
+    const first = (await membersAt(a)).find(({ clientAddress }) => clientAddress === a.address);
+    await asRoot(admin, 'member', 'remove', first?.memberId ?? '', '--endpoints', b.address);
+    await destroy(a);
+    rmSync(a.paths.data, { recursive: true });
+    assert.match(await a.failedRestart(), /only "lockstep member init" creates a cluster/);
+    const check = await lockstep(['serve', '--check', '--config', a.paths.member]);
+    assert.match(check.stdout.toString(), /exit unless a running cluster has added it/);
+    await assertRefused(a, () => a.memberInit(a.address), /has had other members/);
+    await assertRefused(a, () => a.init({ notify: false }), /has had other members/);
+    rmSync(a.paths.membership);
+    await assertRefused(a, () => a.memberInit(a.address), /may have other members/);
+    assert.match(await add(admin, a), /2 voters/);
+  });
+
+  test('only init brings back a single member without data, also after an unused invitation', async (t) => {
+    const [a, b] = [await firstHost(t), await newHost(t)];
+    await a.invite(b.address);
+    await destroy(a);
+    rmSync(a.paths.data, { recursive: true });
+    assert.match(await a.failedRestart(), /rerun init to start with an empty store/);
+    assert.match(String((await a.memberInit(a.address)).text), /1 voter/);
+
+    await destroy(a);
+    rmSync(a.paths.data, { recursive: true });
+    const handWritten = readFileSync(a.paths.member, 'utf8').replace(/^#.*\n/, '');
+    writeFileSync(a.paths.member, handWritten);
+    await a.run('systemctl', 'restart', memberUnit);
+    await a.services.get(memberUnit)?.said(/ready to serve/);
+  });
+
   test('the kept secrets and a backup bring back a store whose hosts are all lost', async (t) => {
     const [a, next, b] = [await firstHost(t), await newHost(t), await newHost(t)];
     await asRoot(a, 'put', 'color', 'blue');
     const backup = a.path('backup.snap');
     await asRoot(a, 'snapshot', 'save', backup);
-    for (const name of ['ca', 'caKey'] as const) cpSync(a.paths[name], next.paths[name]);
-    write(next.root, {
-      'etc/lockstep/admin.env': readFileSync(a.paths.admin, 'utf8').replaceAll(a.root, next.root),
-    });
+    copySecrets(a, next);
     const restore = (file) => () => next.memberInit(next.address, file);
     await assertRefused(next, restore(backup), /is still responding.*invite/);
     await destroy(a);

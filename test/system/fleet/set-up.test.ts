@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { describe, type TestContext, test } from 'node:test';
@@ -231,10 +231,8 @@ describe('the set-up of a fleet', { concurrency: 3 }, () => {
       await assertRefused(host, () => host.init(options), /that init did not create/);
       rmSync(host.path(path));
     }
-    // The member cannot create its data directory.
-    rmSync(host.path('var'), { recursive: true });
     write(host.root, { 'etc/lockstep/member.yaml': 'data-dir: /var/lib/lockstep' });
-    symlinkSync('/proc/none', host.path('var'));
+    host.memberVariables.LOCKSTEP_QUOTA_BYTES = 'invalid';
     await assertRefused(host, () => host.init(options), /is not responding.*its log.*rolled back/s);
   });
 
@@ -264,7 +262,7 @@ describe('the set-up of a fleet', { concurrency: 3 }, () => {
       rmSync(first.paths.data, { recursive: true });
       if (then === 'the token is deleted') rmSync(first.paths.token);
       if (then === 'a group is declared') {
-        await first.run('systemctl', 'restart', memberUnit);
+        await first.memberInit(options.address);
         const declare = () => on(first, 'reboot', 'groups', 'set', 'db', '--limit', '1');
         await until('a group is declared', async () => (await declare()).exitCode === 0);
       }

@@ -9,16 +9,14 @@ import { builtExecutable } from '../../runner/environment.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 import { quoted, shell } from './shell.ts';
 
-/** The last release whose manual had a script for HAProxy, which must work after an upgrade. */
-const release: Release = '085b682';
-
 export function packageOfWorkingTree(): Promise<string> {
   const executable = builtExecutable();
   // Under the test runner, another build would replace files that other tests are using.
   return executable === undefined ? buildPackage(root) : packageExecutable(root, executable);
 }
 
-export async function packageOfRelease(): Promise<string> {
+/** @param release by default, the last one whose manual had a script for HAProxy, which must work after an upgrade. */
+export async function packageOfRelease(release: Release = '085b682'): Promise<string> {
   const folder = await cached({
     name: `deb-${release}`,
     // The package contains the Node that builds it.

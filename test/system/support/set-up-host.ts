@@ -9,7 +9,7 @@ import { join as memberJoin } from '../../../cli/src/cluster/set-up/join.ts';
 import { buildProgram } from '../../../cli/src/program.ts';
 import { type InitOptions, init } from '../../../cli/src/reboots/set-up/init.ts';
 import { join } from '../../../cli/src/reboots/set-up/join.ts';
-import { agentUnit, type Machine } from '../../../cli/src/set-up/machine.ts';
+import { agentUnit, type Machine, memberUnit } from '../../../cli/src/set-up/machine.ts';
 import { type Paths, pathsBelow } from '../../../cli/src/set-up/paths.ts';
 import { splitWords, variablesIn } from '../../../cli/src/set-up/settings-file.ts';
 import { type Answer, type Context, processIo } from '../../../cli/src/shell/index.ts';
@@ -26,6 +26,8 @@ export class SetUpHost implements Machine {
   isRoot = true;
   readonly services = new Map<string, Program>();
   readonly enabled = new Set<string>();
+  /** Further environment variables of the member's service. */
+  readonly memberVariables: Record<string, string> = {};
   /** Options that keep the agent away from the machine of the test. */
   readonly pretence: string[];
   #interruption: { readonly step: string; readonly reached: () => void } | undefined;
@@ -108,7 +110,7 @@ export class SetUpHost implements Machine {
     if (verb === 'show') return service?.exit === undefined ? 'success' : 'exit-code';
     if (verb === 'enable') this.enabled.add(unit);
     if (verb === 'disable') this.enabled.delete(unit);
-    if (verb === 'restart' || verb === 'disable') await this.stop(unit);
+    if (['restart', 'disable', 'stop'].includes(verb)) await this.stop(unit);
     const starts =
       verb === 'enable' && words.includes('--now') && (service === undefined || service.exit);
     if (verb === 'restart' || starts) await this.#start(unit);
@@ -122,12 +124,23 @@ export class SetUpHost implements Machine {
     await service?.ended();
   }
 
+  /** Restarts the member's service, and returns its output once it has exited. */
+  async failedRestart(): Promise<string> {
+    await this.run('systemctl', 'restart', memberUnit);
+    const service = this.services.get(memberUnit) ?? assert.fail('no service');
+    await service.said(/ready to serve|lockstep: /);
+    assert.doesNotMatch(service.stdout, /ready to serve/);
+    await service.ended();
+    return service.stderr;
+  }
+
   async #start(unit: string): Promise<void> {
     const { agent, agentState, member, dropIn } = this.paths;
     if (unit !== agentUnit) {
       const text = existsSync(dropIn) ? readFileSync(dropIn, 'utf8') : '';
       const variables = {
         LOCKSTEP_WAL_SEGMENT_BYTES: '1048576',
+        ...this.memberVariables,
         ...variablesIn(text.replace('Environment=', '')),
       };
       this.services.set(unit, new Program(['serve', '--config', member], { variables }));

@@ -1,6 +1,6 @@
 /** Tests that this version takes over a host that `init` and `join` of a release have set up. */
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { localAccess } from '../../../cli/src/reboots/set-up/local-access.ts';
 import { agentUnit, memberUnit } from '../../../cli/src/set-up/machine.ts';
@@ -14,7 +14,7 @@ import { until } from '../../support/processes.ts';
 import { filesOf, SetUpHost } from '../support/set-up-host.ts';
 
 for (const release of releasesSince('19bf1c8')) {
-  test(`the member and agent of a host from ${release} start, and its join token stays valid`, async (t) => {
+  test(`the member and agent of a host from ${release} start, and only init creates a cluster there`, async (t) => {
     const host = new SetUpHost(t, firstHost.name);
     await holdPort(t, firstHost.lockPort);
     unpack(storedFile(release, 'first-host.br'), host.root);
@@ -38,5 +38,10 @@ for (const release of releasesSince('19bf1c8')) {
     );
     assert.equal((await host.init({})).token, before['join-token'].trim());
     assert.deepEqual(filesOf(host), before);
+
+    for (const unit of [agentUnit, memberUnit]) await host.stop(unit);
+    rmSync(host.paths.data, { recursive: true });
+    assert.match(await host.failedRestart(), /only "lockstep member init" creates a cluster/);
+    assert.match(String((await host.init({ notify: false })).warnings), /the fleet is paused/);
   });
 }

@@ -6,9 +6,7 @@ import { Changes } from '../../set-up/changes.ts';
 import { type Machine, memberUnit, requireRoot, requireUnit } from '../../set-up/machine.ts';
 import { namesIn } from '../../set-up/member-files.ts';
 import { type OwnMember, planMember, planSuccessor, startMember } from '../../set-up/own-member.ts';
-import type { Paths } from '../../set-up/paths.ts';
 import { type Answer, type Context, withClient } from '../../shell/index.ts';
-import { soleConfigOf } from '../../snapshots/restore.ts';
 import { standingOf, statusAt } from './standing.ts';
 
 export interface InitOptions {
@@ -29,9 +27,8 @@ export async function init(
   const endpoints = member.access.endpoints.slice(0, 1);
   const access = { ...member.access, endpoints };
   const written = await Changes.make(machine, async (changes) => {
-    const { restore: file } = options;
-    const beforeStart = file === undefined ? undefined : () => restore(given, file, paths);
-    await startMember(given, { ...member, access }, { machine, changes, beforeStart });
+    const { restore } = options;
+    await startMember(given, { ...member, access }, { machine, changes, restore });
     return changes.written;
   });
   const context = contextOf(given, access);
@@ -76,17 +73,10 @@ async function plan(
     kept.endpoints.map((endpoint) => statusAt(contextOf(context, kept), endpoint)),
   );
   const running = kept.endpoints.filter((_, at) => statuses[at] !== undefined);
-  if (running.length === 0) return planSuccessor(paths, address, kept);
+  if (running.length === 0) return planSuccessor(machine, address, kept);
   throw new Error(
     `the cluster in ${paths.admin} is still responding at ${running}, so nothing was changed; to add this host, run "lockstep member invite ADDRESS | lockstep member join -"`,
   );
-}
-
-async function restore({ io }: Context, file: string, { member }: Paths): Promise<void> {
-  const config = await soleConfigOf(io, { config: member });
-  const { restoreBackup } = await import('@lockstep/server/backup');
-  const { walSegmentBytes: segmentBytes } = config;
-  await restoreBackup({ ...config, file, segmentBytes, revisionBump: 'clock', inPlace: true });
 }
 
 /** A restored backup, or a person, may have turned authentication off. */

@@ -1,0 +1,36 @@
+import { resolve } from 'node:path';
+import { messageOf } from '@lockstep/client/internal/base';
+import type { ManagedHost } from '@lockstep/server/internal/start';
+import { readIfAny } from '../set-up/changes.ts';
+import { recordMembership } from '../set-up/membership-record.ts';
+import { pathsBelow } from '../set-up/paths.ts';
+import { isMarked } from '../set-up/settings-file.ts';
+import { type Io, warn } from '../shell/index.ts';
+
+/**
+ * Returns undefined unless `init` or `join` wrote this configuration file. The file's first line tells, because 1.3
+ * wrote that line too and would reject a new setting.
+ */
+export async function managedHostOf(
+  io: Io,
+  configFile: string | undefined,
+): Promise<ManagedHost | undefined> {
+  if (configFile === undefined) return undefined;
+  const paths = pathsBelow(resolve(configFile, '../../..'));
+  if (paths.member !== resolve(configFile) || !isMarked(await readIfAny(paths.member)))
+    return undefined;
+  return {
+    whyNoBootstrap:
+      'this member has no data, and only "lockstep member init" creates a cluster on this host. ' +
+      'If the data disk is not mounted, mount it. To rejoin the other members, run ' +
+      '"lockstep member invite ADDRESS | lockstep member join -". If this was the only member, ' +
+      'run "lockstep member init --restore BACKUP", or rerun init to start with an empty store',
+    recordMembership(hasPeers) {
+      try {
+        recordMembership(paths, hasPeers);
+      } catch (error) {
+        warn(io, `cannot update ${paths.membership}: ${messageOf(error)}`);
+      }
+    },
+  };
+}

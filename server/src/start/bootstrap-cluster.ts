@@ -1,0 +1,39 @@
+/** Creates the data directory of a new cluster without starting its member. */
+import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { promisify } from 'node:util';
+import { giveToOwner, isBeingReplaced } from '../backup/old-files.ts';
+import type { MemberConfig } from '../config/config.ts';
+import { lockDirectory } from '../io/directory-lock.ts';
+import { directoryFailed, SystemDisk } from '../io/system-disk.ts';
+import { openDirectory } from '../member/bootstrap.ts';
+import { readDataDirectory } from '../storage/data-directory.ts';
+import { DataDirectoryError } from '../storage/errors.ts';
+import { close } from './data.ts';
+import { bootstrapOptions } from './member-options.ts';
+
+/** Damaged files and an interrupted restore count as data, whereas an interrupted bootstrap does not. */
+export function hasMemberData(dataDir: string): boolean {
+  if (!existsSync(dataDir)) return false;
+  try {
+    const found = readDataDirectory(new SystemDisk(dataDir, 'read'));
+    return found?.complete || found?.identity.origin !== undefined || isBeingReplaced(dataDir);
+  } catch (error) {
+    if (error instanceof DataDirectoryError) return true;
+    throw error;
+  }
+}
+
+/** The member still checks for a split brain when it first starts with this directory. */
+export async function bootstrapCluster(config: MemberConfig): Promise<void> {
+  const disk = new SystemDisk(config.dataDir);
+  const lock = await lockDirectory(config.dataDir).catch(directoryFailed(disk));
+  try {
+    const wal = { monotonicMs: () => performance.now(), walFailed: () => {} };
+    const options = bootstrapOptions(config, randomBytes(12).toString('hex'), wal);
+    await close(await promisify(openDirectory)(disk, options).catch(directoryFailed(disk)));
+  } finally {
+    await lock.release();
+    giveToOwner(config.dataDir);
+  }
+}

@@ -1,0 +1,17 @@
+import type { MemberRecord } from '../core/cluster/member-table.ts';
+
+/** A host whose cluster was bootstrapped in a separate step, so that starting its member never creates one. */
+export interface ManagedHost {
+  /** The error of a member that has no data, unless a running cluster has added it. */
+  readonly whyNoBootstrap: string;
+  /** Called at startup and after each membership change. */
+  recordMembership(hasPeers: boolean): void;
+}
+
+/** An invitation that was never used does not count, because nobody has received data through it. */
+export function hasPeers(members: readonly MemberRecord[], ownId: string): boolean {
+  return members.some(
+    ({ memberId, promotion, directoryId }) =>
+      memberId !== ownId && (promotion === undefined || directoryId !== ''),
+  );
+}
