@@ -374,6 +374,9 @@ export interface WatchStream {
   close(): void;
 }
 
+/** Sent with the code `no_leader`, which clients treat as "unavailable": they retry or fail over. */
+export const noDataMessage = 'etcdserver: no leader; this member has no data yet';
+
 export interface StoreStatus {
   readonly clusterId: ClusterId;
   /** Undefined if the store does not identify its history. */
@@ -384,6 +387,8 @@ export interface StoreStatus {
   readonly otherStores?: readonly string[] | undefined;
   /** True while files of this member may hold erased values. */
   readonly isErasing?: boolean | undefined;
+  /** True until a new member has its cluster's data. Its empty state says nothing about keys or users. */
+  readonly isAwaitingData?: boolean | undefined;
   /** True while a gateway cannot tell whether the ids are those that its clients know. */
   readonly mayBeReplaced?: boolean | undefined;
   readonly memberId: MemberId;

@@ -227,6 +227,11 @@ export class Member {
     return this.#joining.joined;
   }
 
+  /** True for an added member before its first snapshot, and for an initial member that may have lost its disk. */
+  get isAwaitingData(): boolean {
+    return this.#appliedIndex === 0 || this.leadership.stage === 'empty';
+  }
+
   start(): void {
     if (this.#state !== 'new') return;
     this.#state = 'running';

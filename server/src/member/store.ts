@@ -36,6 +36,7 @@ import type {
   WatchSink,
   WatchStream,
 } from '../store.ts';
+import { noDataMessage } from '../store.ts';
 import type { Member } from './member.ts';
 import type { ChangeRequest } from './membership/change-request.ts';
 import { memberInfos } from './membership/changes.ts';
@@ -213,6 +214,7 @@ export class MemberStore implements Store {
       });
     },
     'maintenance.hashKv': async ({ revision }) => {
+      this.#requireData();
       this.#checkRevision(revision);
       const { store } = this.#member.machine;
       const { compactRevision } = store;
@@ -342,10 +344,16 @@ export class MemberStore implements Store {
 
   /** Resolves when the state of this member can be read with the given options. */
   async #readable({ serializable = false, minRevision = 0 }: RunOptions = {}): Promise<void> {
-    if (serializable) this.#member.blockingWrites.read();
-    else await this.#linearizable();
+    if (serializable) {
+      this.#requireData();
+      this.#member.blockingWrites.read();
+    } else await this.#linearizable();
     if (minRevision > 0) await this.waitForRevision(minRevision);
     if (this.#member.isCorrupt) throw new TableError('corrupt');
+  }
+
+  #requireData(): void {
+    if (this.#member.isAwaitingData) throw new TableError('no_leader', noDataMessage);
   }
 
   /** Resolves when no command is partially applied. */
@@ -409,6 +417,7 @@ export class MemberStore implements Store {
       alarms: machine.alarms.list(),
       errors: this.#member.problems(),
       otherStores: this.#member.strangers.ofOtherStores().map(({ address }) => address),
+      isAwaitingData: this.#member.isAwaitingData,
       isErasing: this.#member.erasure.isPending(machine.marks.erasedIndex),
       unreachable: links
         .down()

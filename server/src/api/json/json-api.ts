@@ -60,13 +60,14 @@ export class JsonApi {
 
   heartbeat(): HeartbeatParams {
     const { frameBytesMax } = this.service;
-    const { clusterId, memberId, revision, leaderId, history, mayBeReplaced, epochsUntil } =
-      this.service.status();
+    const status = this.service.status();
+    const { clusterId, memberId, revision, leaderId, history, mayBeReplaced, epochsUntil } = status;
     return {
       clusterId,
       memberId,
       revision,
-      hasLeader: leaderId !== undefined,
+      // Clients should not stay with a member that is still downloading its first snapshot.
+      hasLeader: leaderId !== undefined && status.isAwaitingData !== true,
       historyId: history?.id || undefined,
       formerClusterIds: history?.formerClusterIds.length ? history.formerClusterIds : undefined,
       epochsUntil,
