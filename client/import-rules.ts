@@ -39,6 +39,7 @@ export const modules: readonly ModuleRule[] = [
       'client/src/connection/frames-node.ts',
       'client/src/connection/frozen-member-node.ts',
       'client/src/connection/http-get-node.ts',
+      'client/src/connection/leaderless-member-node.ts',
       'client/src/connection/platform-node.ts',
       'client/src/connection/proxy-node.ts',
       'client/src/connection/shared-node.ts',

@@ -62,6 +62,8 @@ export class FakeMember {
   formerClusterIds: readonly string[] | undefined;
   /** If false, the member accepts connections but sends no heartbeat. */
   greets = true;
+  /** What the first heartbeat of a connection reports. */
+  hasLeader = true;
   readonly seen: SeenRequest[] = [];
   /** The client addresses in the answer to `cluster.members`; by default the address of this member. */
   memberAddresses: string[] | undefined;
@@ -257,7 +259,7 @@ export class FakeMember {
     this.#server.on('connection', (socket) => {
       const connection = this.#connect(socket);
       this.#connections.add(connection);
-      if (this.greets) socket.send(this.#heartbeat(true));
+      if (this.greets) socket.send(this.#heartbeat(this.hasLeader));
       socket.on('message', (data) => this.#message(connection, String(data)));
       socket.on('close', () => {
         this.#connections.delete(connection);

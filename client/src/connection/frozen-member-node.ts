@@ -185,7 +185,7 @@ function isRepeatable({ idempotent, numbered }: Call): boolean {
 }
 
 /** Returns the other endpoints, in the order in which the client would try them. */
-function endpointsAfter({ endpoints, endpoint }: ConnectionMachine): string[] {
+export function endpointsAfter({ endpoints, endpoint }: ConnectionMachine): string[] {
   const at = endpoints.indexOf(endpoint ?? '');
   return [...endpoints.slice(at + 1), ...endpoints.slice(0, at)];
 }

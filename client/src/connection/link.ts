@@ -1,4 +1,4 @@
-import { leavingFrozenMembers, lookUpDomain, platform } from '#platform';
+import { avoidingUnhealthyMembers, lookUpDomain, platform } from '#platform';
 import { messageOf } from '../base/message-of.ts';
 import type { Call } from '../calls/call.ts';
 import { type Clock, onAbort, pause } from '../clock.ts';
@@ -108,7 +108,7 @@ export class Link {
     let failure: TransportEnd | undefined;
     try {
       const options = this.#options;
-      this.#dial ??= leavingFrozenMembers(options.dial ?? (await platform.dial()), options);
+      this.#dial ??= avoidingUnhealthyMembers(options.dial ?? (await platform.dial()), options);
       const tls = typeof options.tls === 'function' ? await options.tls() : options.tls;
       signal.throwIfAborted();
       if (isDomain(endpoint)) {

@@ -21,7 +21,7 @@ export {
   unchecked as checkedCloseOptions,
   unchecked as checkedReadyOptions,
   unchecked as checkedWatchOptions,
-  unchecked as leavingFrozenMembers,
+  unchecked as avoidingUnhealthyMembers,
 };
 
 export function processName(): string {
