@@ -12,6 +12,7 @@ import {
   withClient,
 } from '../shell/index.ts';
 import {
+  absentNotes,
   type CheckedCluster,
   clusterToCheck,
   type Ids,
@@ -71,6 +72,7 @@ export function healthVerb(path: string): Verb {
           rows: findings.map(cells),
         }),
         warnings: separateClusters(ids),
+        notes: absentNotes(checked),
         exitCode: findings.every(({ healthy }) => healthy) ? exitCodes.ok : exitCodes.refused,
       };
     },

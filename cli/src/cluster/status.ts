@@ -1,4 +1,5 @@
 import type { MemberInfo, StatusResult } from '@lockstep/client';
+import type { Failures } from '@lockstep/client/internal';
 import {
   type Answer,
   type Context,
@@ -65,6 +66,7 @@ async function statusOf(context: Context, checked: CheckedCluster): Promise<Answ
       ...strangers.map(({ endpoint }) => `${endpoint}: ${strangerSentence(checked)}`),
       ...separateClusters(rows.map(({ endpoint, status }) => [endpoint, status.header.clusterId])),
     ],
+    notes: absentNotes(checked),
     exitCode,
   };
 }
@@ -88,8 +90,10 @@ export interface CheckedCluster {
   readonly endpoints: readonly string[];
   /** Empty unless the endpoints come from the member list. */
   readonly members: readonly (MemberInfo & { readonly endpoint: string | undefined })[];
-  /** The given endpoints that the member list lacks: other names of members, or parts of a second store. */
+  /** The given endpoints that respond but are not in the member list, such as members of another cluster. */
   readonly unlisted: readonly string[];
+  /** The given endpoints that are neither in the member list nor reachable, such as removed members. */
+  readonly absent: readonly string[];
   readonly clusterId?: string | undefined;
 }
 
@@ -113,10 +117,11 @@ export function strangerSentence({ members }: CheckedCluster): string {
 /** Returns the given endpoints, and those of all members for `--cluster` and `--discovery-srv`. */
 export async function clusterToCheck(context: Context, isCluster = false): Promise<CheckedCluster> {
   const isKnown = !context.endpoints.some((endpoint) => endpoint.startsWith('srv:'));
-  if (isKnown && !isCluster) return { endpoints: context.endpoints, members: [], unlisted: [] };
+  if (isKnown && !isCluster)
+    return { endpoints: context.endpoints, members: [], unlisted: [], absent: [] };
   const { Members } = await import('@lockstep/client');
   const { historyOf } = await import('@lockstep/client/internal');
-  return withClient(context, async (client) => {
+  const cluster = await withClient(context, async (client) => {
     const list = await new Members(client).list({ serializable: true });
     // Members report addresses without a scheme. All members use the same scheme.
     const scheme = /^[a-z]+:\/\//.exec(client.endpoint ?? '')?.[0] ?? '';
@@ -131,8 +136,44 @@ export async function clusterToCheck(context: Context, isCluster = false): Promi
     const unlisted = context.endpoints.filter(
       (endpoint) => !endpoint.startsWith('srv:') && !listed.has(withoutScheme(endpoint)),
     );
-    return { endpoints, members, unlisted, clusterId: historyOf(client)?.clusterId };
+    return { endpoints, members, unlisted, absent: [], clusterId: historyOf(client)?.clusterId };
   });
+  const kinds = await Promise.all(cluster.unlisted.map((one) => kindOf(context, cluster, one)));
+  const only = (kind: EndpointKind) => cluster.unlisted.filter((_, at) => kinds[at] === kind);
+  return { ...cluster, unlisted: only('other'), absent: only('absent') };
+}
+
+type EndpointKind = 'alias' | 'absent' | 'other';
+
+/** Long enough for one connection attempt. */
+const nonMemberMsMax = 2_000;
+
+async function kindOf(
+  context: Context,
+  cluster: CheckedCluster,
+  endpoint: string,
+): Promise<EndpointKind> {
+  const { Maintenance } = await import('@lockstep/client');
+  const brief = { ...context, timeoutMs: Math.min(context.timeoutMs, nonMemberMsMax) };
+  try {
+    const use = { endpoints: [endpoint] };
+    const { header } = await withClient(brief, (client) => new Maintenance(client).status(), use);
+    return isOtherName(cluster, endpoint, header) ? 'alias' : 'other';
+  } catch (error) {
+    const { code, failures = [] } = error as { code?: unknown; failures?: Failures };
+    // Each cluster from `member init` has its own CA.
+    const hasResponded = failures.some(
+      ([, { fault }]) => fault === 'untrusted' || fault === 'refused',
+    );
+    return code === 'unavailable' && !hasResponded ? 'absent' : 'other';
+  }
+}
+
+export function absentNotes({ absent }: CheckedCluster): string[] {
+  return absent.map(
+    (endpoint) =>
+      `${endpoint} is unreachable and is not a started member of this cluster; if it was removed, drop it from your endpoints`,
+  );
 }
 
 function withoutScheme(endpoint: string): string {

@@ -5,6 +5,8 @@ export type ConnectionFault =
   /** A member refused the connection, and the reason contains its next step. */
   | 'refused'
   | 'reset'
+  /** The server's certificate is from another CA. */
+  | 'untrusted'
   /** The member belongs to another cluster than the client. */
   | 'foreign';
 

@@ -4,6 +4,7 @@ import type { ConnectionOptions } from 'node:tls';
 import { bytesSubprotocol, subprotocol } from '@lockstep/client/protocol';
 import { WebSocket } from 'ws';
 import { isObject } from '../base/is-object.ts';
+import type { ConnectionFault } from './failures.ts';
 import { parseBinaryMessage, textFrames } from './frames-node.ts';
 import { routeTo } from './proxy-node.ts';
 import { broken, type ClientTls, closedWith, type Dial, type TransportEnd } from './transport.ts';
@@ -56,7 +57,7 @@ export const dialNode: Dial = (url, handler, tls) => {
   socket.on('ping', alive).on('pong', alive);
   // Reported by the 'close' event, which always follows.
   socket.on('error', (error: Error & { code?: string }) => {
-    problem = broken(describeError(error), error.code === 'ECONNRESET' ? 'reset' : undefined);
+    problem = broken(describeError(error), faults[error.code ?? '']);
   });
   socket.on('unexpected-response', async (_request, response) => {
     hasAnswered = true;
@@ -85,6 +86,15 @@ export const dialNode: Dial = (url, handler, tls) => {
       stream?.destroySoon();
     },
   };
+};
+
+const faults: Readonly<Record<string, ConnectionFault>> = {
+  ECONNRESET: 'reset',
+  SELF_SIGNED_CERT_IN_CHAIN: 'untrusted',
+  DEPTH_ZERO_SELF_SIGNED_CERT: 'untrusted',
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: 'untrusted',
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: 'untrusted',
+  CERT_SIGNATURE_FAILURE: 'untrusted',
 };
 
 export function secureOptions({ ca, cert, key, serverName }: ClientTls): ConnectionOptions {
@@ -183,13 +193,9 @@ interface TlsError extends Error {
 /** Returns a phrase that describes a TLS error and its fix; undefined for other errors. */
 function describeTlsError(error: TlsError): string | undefined {
   const { code, message } = error;
+  if (faults[code ?? ''] === 'untrusted')
+    return `the server certificate is not signed by a trusted CA: set tls.ca or --cacert (${code})`;
   switch (code) {
-    case 'SELF_SIGNED_CERT_IN_CHAIN':
-    case 'DEPTH_ZERO_SELF_SIGNED_CERT':
-    case 'UNABLE_TO_VERIFY_LEAF_SIGNATURE':
-    case 'UNABLE_TO_GET_ISSUER_CERT_LOCALLY':
-    case 'CERT_SIGNATURE_FAILURE':
-      return `the server certificate is not signed by a trusted CA: set tls.ca or --cacert (${code})`;
     case 'CERT_HAS_EXPIRED':
       return 'the server certificate has expired';
     case 'CERT_NOT_YET_VALID':

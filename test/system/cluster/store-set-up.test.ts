@@ -240,6 +240,10 @@ describe('the set-up of a store', { concurrency: 2 }, () => {
       () => a.invite('https://b'),
       /must be the host's IP address or hostname/,
     );
+    const env = variablesIn(readFileSync(a.paths.admin, 'utf8'));
+    const both = ['--endpoints', `${a.address},${other.address}`];
+    const health = await lockstep(['health', '--cluster', ...both], { env });
+    assert.equal(health.exitCode, 1, 'a cluster with another CA is not just unreachable');
     const wrong = (await a.invite(`127.0.0.1:${await freePortRun(2)}`)).invitation;
     await asRoot(a, 'put', 'works', 'without the invited host');
     const { invitation, notes } = await a.invite(b.address);

@@ -87,7 +87,17 @@ test('--cluster checks each given endpoint, and each member once', async (t) => 
   }
   assert.equal((await check('health', foreign.address)).code, 1);
   await foreign.stop();
-  const { code, stdout } = await check('health', foreign.address);
-  assert.equal(code, 1);
-  assert.match(stdout, new RegExp(`${foreign.address} is unhealthy`));
+  const [health, status, perEndpoint] = await Promise.all([
+    check('health', foreign.address),
+    check('status', foreign.address),
+    lockstep(['health', '--endpoints', `${own.address},${foreign.address}`]),
+  ]);
+  for (const { code, stdout, stderr } of [health, status]) {
+    assert.deepEqual([code, stdout.trim().split('\n').length], [0, 1]);
+    assert.match(
+      stderr,
+      new RegExp(`${foreign.address} is unreachable and is not a started member`),
+    );
+  }
+  assert.equal(perEndpoint.code, 1);
 });
