@@ -1,6 +1,6 @@
-/** The settings, the certificate and the data of a member that the package runs. */
+/** The settings and the certificate of a member that the package runs. */
 import { X509Certificate } from 'node:crypto';
-import { readdir } from 'node:fs/promises';
+import { formatAddress, parseAddress } from '@lockstep/client/internal/base';
 import { type Authority, type Issued, issue } from '../certificates/certificate.ts';
 import { type PlannedFile, publicMode, secretMode } from './changes.ts';
 import type { MemberAddress } from './member-address.ts';
@@ -8,23 +8,13 @@ import type { Paths } from './paths.ts';
 import { activeLines, isMarked, markIn, markOf } from './settings-file.ts';
 
 export const ofMember = { mode: secretMode, owner: 'lockstep' };
-const packagedLines = ['data-dir: /var/lib/lockstep', 'listen: 127.0.0.1:2379'];
+export const packagedDataDir = '/var/lib/lockstep';
+const packagedLines = [`data-dir: ${packagedDataDir}`, 'listen: 127.0.0.1:2379'];
 
-/** Returns whether the settings differ from those of the package. */
+/** Returns whether the settings differ from those of the package. An operator may choose the disk beforehand. */
 export function hasOwnSettings(settings: string | undefined): boolean {
-  return activeLines(settings).some((line) => !packagedLines.includes(line));
-}
-
-/** The file system creates these, or a member that fails to start. */
-const notData = /^(lost\+found|lock\.(info|sock)|\.writable-\d+|gave-way\.txt)$/;
-
-export function namesIn(folder: string): Promise<string[]> {
-  return readdir(folder).then(
-    (names) => names.filter((name) => !notData.test(name)),
-    (error: NodeJS.ErrnoException) => {
-      if (error.code !== 'ENOENT') throw error;
-      return [];
-    },
+  return activeLines(settings).some(
+    (line) => !packagedLines.includes(line) && keyOf(line) !== 'data-dir',
   );
 }
 
@@ -48,35 +38,80 @@ interface Settings {
   readonly join?: readonly string[] | undefined;
 }
 
-/** @param earlier the file of an earlier command. The settings that a person has added to it are kept. */
+/**
+ * @param earlier the current file. Everything in it is kept, except for the name, the peers to join and, if the member
+ * moves, its addresses.
+ */
 export function settingsFile(
   paths: Paths,
-  { name, address: { client, peer, listen }, join }: Settings,
-  earlier?: string,
+  { name, address, join }: Settings,
+  earlier = '',
 ): PlannedFile {
+  const { client, peer, listen } = address;
   const isNamed = listen.client !== client;
-  const settings = {
-    name,
-    'data-dir': paths.data,
+  const addresses = {
     listen: listen.client,
     'peer-listen': listen.peer,
     advertise: isNamed ? client : undefined,
     'peer-advertise': isNamed ? peer : undefined,
-    join: join?.join(),
+  };
+  const defaults = {
+    'data-dir': paths.data,
     'cert-file': paths.memberCert,
     'key-file': paths.memberKey,
     'peer-cert-file': paths.memberCert,
     'peer-key-file': paths.memberKey,
     'peer-trusted-ca-file': paths.ca,
   };
-  const own = Object.entries(settings).flatMap(([key, value]) =>
+  const isOurs = isMarked(earlier) && hasOwnSettings(earlier);
+  const kept = entriesIn(earlier).filter((entry) =>
+    isOurs ? markIn(entry) === undefined : /^[^#\s]/.test(entry) && !packagedLines.includes(entry),
+  );
+  const missing = Object.entries(defaults).filter(
+    ([key]) => !isOurs && !kept.map(keyOf).includes(key),
+  );
+  const changes = {
+    name,
+    ...(isAtAddress(earlier, address) ? {} : addresses),
+    join: join?.join(),
+    ...Object.fromEntries(missing),
+  };
+  const written = Object.entries(changes).flatMap(([key, value]) =>
     value === undefined ? [] : `${key}: ${JSON.stringify(value)}`,
   );
-  const added = (isMarked(earlier) ? earlier.trimEnd().split('\n') : []).filter(
-    (line) => !Object.hasOwn(settings, line.split(':')[0] ?? '') && markIn(line) === undefined,
-  );
+  const others = kept.filter((entry) => !Object.hasOwn(changes, keyOf(entry)));
   const mark = markOf(join === undefined ? 'member init' : 'member join');
-  return { path: paths.member, text: [mark, ...own, ...added, ''].join('\n'), mode: publicMode };
+  return {
+    path: paths.member,
+    text: [mark, ...written, ...others, ''].join('\n'),
+    mode: publicMode,
+  };
+}
+
+/** Splits YAML into its comments and top-level settings, each with its continuation lines. */
+function entriesIn(settings: string): string[] {
+  return settings.trimEnd().split(/\r?\n(?![ \t]+[^#\s]|- )/);
+}
+
+function keyOf(entry: string): string {
+  return entry.split(':')[0]?.trim() ?? '';
+}
+
+/** Returns the value of a setting that contains no spaces. */
+function valueIn(settings: string | undefined, key: string): string | undefined {
+  return new RegExp(`^${key}: *["']?([^"'\\s]+)`, 'm').exec(settings ?? '')?.[1];
+}
+
+export function nameIn(settings: string | undefined): string | undefined {
+  return valueIn(settings, 'name');
+}
+
+/** Returns the member's address in the form of `--address`. */
+export function addressIn(settings: string | undefined): string | undefined {
+  const peer = parseAddress(
+    valueIn(settings, 'peer-advertise') ?? valueIn(settings, 'peer-listen') ?? '',
+  );
+  return peer && formatAddress({ host: peer.host, port: peer.port - 1 });
 }
 
 /** Returns whether the settings give the member this peer address. */

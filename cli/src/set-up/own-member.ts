@@ -9,10 +9,12 @@ import { Auth, LockstepError, UnauthenticatedError } from '@lockstep/client';
 import { bootstrapCluster, hasMemberData } from '@lockstep/server/internal/start';
 import { type Authority, createAuthority } from '../certificates/certificate.ts';
 import { type Context, isSilence, UsageError, withClient } from '../shell/index.ts';
+import { listenFault } from '../shell/listen-fault.ts';
 import { soleConfigOf } from '../snapshots/restore.ts';
 import { type Access, contextOf } from './access.ts';
 import { adminAccess, adminFile, authorityIn, outdatedPassword } from './admin-file.ts';
 import { type Changes, type PlannedFile, publicMode, readIfAny, secretMode } from './changes.ts';
+import { dataDirOf, namesIn, prepareDataDir } from './data-directory.ts';
 import {
   hasExited,
   isActive,
@@ -29,10 +31,11 @@ import {
   parseMemberAddress,
 } from './member-address.ts';
 import {
+  addressIn,
   certificateFiles,
   hasOwnSettings,
   memberCertificate,
-  namesIn,
+  nameIn,
   ofMember,
   settingsFile,
 } from './member-files.ts';
@@ -66,17 +69,18 @@ export async function planMember(
 ): Promise<OwnMember> {
   const { paths } = machine;
   const [settings, access] = [await readIfAny(paths.member), await adminAccess(paths)];
+  const dataDir = await dataDirOf(paths);
   const hasSettings = hasOwnSettings(settings);
   // The file of the administrator is written last.
   if (access !== undefined) {
     if (!hasSettings) {
       throw new Error(
-        `${paths.member} no longer contains the settings written by init: restore the file\n  ${rejoin}\n  if all members are lost, run "lockstep member init --restore BACKUP"\n  to start over, delete ${paths.settings} and ${paths.data}`,
+        `${paths.member} no longer contains the settings written by init: restore the file\n  ${rejoin}\n  if all members are lost, run "lockstep member init --restore BACKUP"\n  to start over, delete ${paths.settings} and ${dataDir}`,
       );
     }
-    const hasData = hasMemberData(paths.data) || (await isActive(machine, memberUnit));
+    const hasData = hasMemberData(dataDir) || (await isActive(machine, memberUnit));
     if (!hasData) await checkWasAlone(paths, settings);
-    checkSameAddress(paths, access, given);
+    await checkSameAddress(paths, access, given);
     return { access, files: [], hasData };
   }
   if (markIn(settings) === 'member join')
@@ -86,7 +90,7 @@ export async function planMember(
   const refuse = (what: string): never => {
     throw new Error(`${what} that init did not create, so nothing was changed; ${withOtherStore}`);
   };
-  if ((await namesIn(paths.data)).length > 0) refuse(`${paths.data} contains data`);
+  if ((await namesIn(dataDir)).length > 0) refuse(`${dataDir} contains data`);
   if (!isMarked(settings)) {
     if (hasSettings) refuse(`${paths.member} contains settings`);
     const { ca, caKey, memberCert, memberKey, rootPassword, dropIn, admin } = paths;
@@ -95,7 +99,10 @@ export async function planMember(
     );
     if (foreign !== undefined) refuse(`${foreign} is an existing file`);
   }
-  return { ...newMember(paths, await freeAddress(given, withOtherStore)), hasData: false };
+  return {
+    ...newMember(paths, await freeAddress(given, withOtherStore), settings),
+    hasData: false,
+  };
 }
 
 /** @throws Error unless this member is known to have always been alone, because other members may still be serving. */
@@ -107,7 +114,7 @@ async function checkWasAlone(paths: Paths, settings: string | undefined): Promis
     rejoin,
     'if all members are lost, run "lockstep member init --restore BACKUP"',
     past === 'multiple'
-      ? `to start over with a new CA, delete ${paths.admin} and ${paths.data}`
+      ? `to start over with a new CA, delete ${paths.admin} and ${await dataDirOf(paths)}`
       : `if it never had other members, write "single" to ${paths.membership} and rerun init`,
   ];
   throw new Error(lines.join('\n  '));
@@ -122,14 +129,26 @@ export async function planSuccessor(
   const { paths } = machine;
   const ca = await authorityIn(paths);
   await stopUnit(machine, memberUnit);
-  const address = await freeAddress(given, 'alternatively, stop that program');
+  const settings = await readIfAny(paths.member);
+  const address = await freeAddress(
+    given ?? (await formerAddress(settings)),
+    'alternatively, stop that program',
+  );
   const endpoints = [address.client];
   const files = [
     ...loginFiles(paths, address, ca, kept.login?.password ?? ''),
     await adminFile(paths, endpoints),
-    firstSettings(paths, address),
+    firstSettings(paths, address, settings),
   ];
   return { access: { ...kept, endpoints }, files, hasData: false };
+}
+
+/** Returns the address in the settings, unless they were copied from another host. */
+async function formerAddress(settings: string | undefined): Promise<string | undefined> {
+  const address = isMarked(settings) ? addressIn(settings) : undefined;
+  if (address === undefined) return undefined;
+  const { bound } = parseMemberAddress(address, 'the address in member.yaml');
+  return (await listenFault(bound, 0)) === undefined ? address : undefined;
 }
 
 async function freeAddress(given: string | undefined, ifTaken: string): Promise<MemberAddress> {
@@ -145,17 +164,25 @@ export async function isOwnMember(paths: Paths, endpoints: readonly string[]): P
   return access !== undefined && access.endpoints[0] === endpoints[0];
 }
 
-function checkSameAddress(paths: Paths, { endpoints }: Access, given: string | undefined): void {
+async function checkSameAddress(
+  paths: Paths,
+  { endpoints }: Access,
+  given: string | undefined,
+): Promise<void> {
   const isGiven = (endpoint: string): boolean =>
     [endpoint, endpoint.replace(/^\[?(.*?)\]?:2379$/, '$1')].includes(given ?? endpoint);
   if (!endpoints.some(isGiven)) {
     throw new UsageError(
-      `this host's member already has the address ${endpoints[0]}, and init cannot change it; to start over, stop ${memberUnit} and delete ${paths.admin} and ${paths.data}`,
+      `this host's member already has the address ${endpoints[0]}, and init cannot change it; to start over, stop ${memberUnit} and delete ${paths.admin} and ${await dataDirOf(paths)}`,
     );
   }
 }
 
-function newMember(paths: Paths, address: MemberAddress): Omit<OwnMember, 'hasData'> {
+function newMember(
+  paths: Paths,
+  address: MemberAddress,
+  settings: string | undefined,
+): Omit<OwnMember, 'hasData'> {
   const ca = createAuthority('Lockstep members', new Date(Date.now() + certificateMs));
   const password = randomBytes(16).toString('hex');
   const variables = {
@@ -166,7 +193,7 @@ function newMember(paths: Paths, address: MemberAddress): Omit<OwnMember, 'hasDa
   };
   const admin = Object.entries(variables).map((pair) => `export ${assignment(...pair)}`);
   const files = [
-    firstSettings(paths, address),
+    firstSettings(paths, address, settings),
     { path: paths.ca, text: ca.cert, mode: publicMode },
     { path: paths.caKey, text: ca.key, mode: secretMode },
     ...loginFiles(paths, address, ca, password),
@@ -177,8 +204,13 @@ function newMember(paths: Paths, address: MemberAddress): Omit<OwnMember, 'hasDa
   return { access: { endpoints: [address.client], ca: ca.cert, login }, files };
 }
 
-function firstSettings(paths: Paths, address: MemberAddress): PlannedFile {
-  return settingsFile(paths, { name: hostname().split('.')[0] || 'a', address });
+function firstSettings(
+  paths: Paths,
+  address: MemberAddress,
+  earlier: string | undefined,
+): PlannedFile {
+  const name = nameIn(earlier) ?? (hostname().split('.')[0] || 'a');
+  return settingsFile(paths, { name, address }, earlier);
 }
 
 /** Returns the files with which the member and root know each other. */
@@ -212,9 +244,11 @@ interface Start {
 }
 
 /** The only step that creates a cluster on this host. The service never does. */
-async function createCluster({ io }: Context, paths: Paths, file: string | undefined) {
+async function createCluster({ io }: Context, machine: Machine, file: string | undefined) {
+  const dataDir = await dataDirOf(machine.paths);
+  await prepareDataDir(machine, dataDir);
   // The service does not see the variables of this shell.
-  const config = await soleConfigOf({ ...io, env: {} }, { config: paths.member });
+  const config = await soleConfigOf({ ...io, env: {} }, { config: machine.paths.member, dataDir });
   if (file === undefined) return bootstrapCluster(config);
   const { restoreBackup } = await import('@lockstep/server/backup');
   const { walSegmentBytes: segmentBytes } = config;
@@ -227,7 +261,7 @@ export async function startMember(
   { access, files, hasData }: OwnMember,
   { machine, changes, restore }: Start,
 ): Promise<void> {
-  const { data } = machine.paths;
+  const data = await dataDirOf(machine.paths);
   if (files.length > 0) changes.onFailure(() => machine.run('systemctl', 'daemon-reload'));
   if (!hasData) await stopUnit(machine, memberUnit);
   for (const file of files) await changes.write(file);
@@ -237,7 +271,7 @@ export async function startMember(
       for (const name of await namesIn(data)) await rm(join(data, name), { recursive: true });
     });
   }
-  if (!hasData) await createCluster(context, machine.paths, restore);
+  if (!hasData) await createCluster(context, machine, restore);
   await startUnit(machine, memberUnit);
   const end = Date.now() + startMsMax;
   for (;;) {

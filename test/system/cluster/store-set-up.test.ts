@@ -134,15 +134,19 @@ describe('the set-up of a store', { concurrency: 2 }, () => {
   });
 
   test('a host that has kept its settings comes back, with or without its data', async (t) => {
-    const [a, b, c] = [await firstHost(t), await newHost(t), await newHost(t)];
+    const [a, b, c] = [await newHost(t), await newHost(t), await newHost(t)];
+    const dataDir = a.path('ssd/lockstep');
+    writeFileSync(a.paths.member, `data-dir: ${dataDir}\n`);
+    await a.memberInit(a.address);
     for (const host of [b, c]) await add(a, host);
     appendFileSync(a.paths.member, 'log-level: info\n');
     await destroy(a);
-    rmSync(a.paths.data, { recursive: true });
+    rmSync(dataDir, { recursive: true });
     assert.match(await a.failedRestart(), /would cause split brain/);
     await assertRefused(a, () => a.memberInit(a.address), /split brain.*rejoin this one/s);
     assert.match(await add(a, a), /3 voters and can tolerate/);
     assert.match(readFileSync(a.paths.member, 'utf8'), /^log-level: info$/m);
+    assert.deepEqual([`${dataDir}/identity.json`, a.paths.data].map(existsSync), [true, false]);
 
     await c.stop(memberUnit);
     assert.match(await add(a, c), /3 voters and can tolerate/);
@@ -197,6 +201,12 @@ describe('the set-up of a store', { concurrency: 2 }, () => {
     await next.interrupt('chown', restore(backup));
     await restore(backup)();
     await assertRefused(next, restore(backup), /already contains data/);
+    appendFileSync(next.paths.member, 'log-level: info\n');
+    const settings = readFileSync(next.paths.member, 'utf8');
+    await destroy(next);
+    rmSync(next.paths.data, { recursive: true });
+    await next.memberInit(undefined, backup);
+    assert.equal(readFileSync(next.paths.member, 'utf8'), settings);
     assert.match(await add(next, b), /2 voters/);
     assert.match(await asRoot(a, 'get', 'color', '--endpoints', b.address), /blue/);
   });

@@ -73,7 +73,7 @@ export class SetUpHost implements Machine {
     return join(contextWith({}, input), { token, options }, this);
   }
 
-  memberInit(address: string, restore?: string): Promise<Answer> {
+  memberInit(address: string | undefined, restore?: string): Promise<Answer> {
     return memberInit(contextWith({}), { address, restore }, this);
   }
 

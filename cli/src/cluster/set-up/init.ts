@@ -3,8 +3,8 @@ import { Auth, type Client, type MemberInfo, Members } from '@lockstep/client';
 import { contextOf } from '../../set-up/access.ts';
 import { adminAccess, notFirstHost } from '../../set-up/admin-file.ts';
 import { Changes } from '../../set-up/changes.ts';
+import { dataDirOf, namesIn } from '../../set-up/data-directory.ts';
 import { type Machine, memberUnit, requireRoot, requireUnit } from '../../set-up/machine.ts';
-import { namesIn } from '../../set-up/member-files.ts';
 import { type OwnMember, planMember, planSuccessor, startMember } from '../../set-up/own-member.ts';
 import { type Answer, type Context, withClient } from '../../shell/index.ts';
 import { standingOf, statusAt } from './standing.ts';
@@ -62,9 +62,10 @@ async function plan(
       'to add a member to a manually configured cluster, use "lockstep member add NAME --peer-address HOST:PORT"',
     );
   }
-  if ((await namesIn(paths.data)).length > 0) {
+  const dataDir = await dataDirOf(paths);
+  if ((await namesIn(dataDir)).length > 0) {
     throw new Error(
-      `${paths.data} already contains data, so nothing was changed; to replace it, see "lockstep snapshot restore --help"`,
+      `${dataDir} already contains data, so nothing was changed; to replace it, see "lockstep snapshot restore --help"`,
     );
   }
   const kept = await adminAccess(paths);

@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { LockstepError, type MemberInfo, Members } from '@lockstep/client';
 import { contextOf } from '../../set-up/access.ts';
 import { Changes, publicMode } from '../../set-up/changes.ts';
+import { dataDirOf, prepareDataDir } from '../../set-up/data-directory.ts';
 import {
   hasExited,
   isEnabled,
@@ -130,6 +131,7 @@ async function prepare(
     for (const file of files) await changes.write(file);
     // A kept copy may have come back for root alone.
     await chmod(paths.ca, publicMode);
+    await prepareDataDir(machine, await dataDirOf(paths));
     return changes.written;
   });
 }

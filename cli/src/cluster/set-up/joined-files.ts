@@ -4,13 +4,14 @@ import { hostname } from 'node:os';
 import type { MemberInfo } from '@lockstep/client';
 import { adminAccess, adminFile } from '../../set-up/admin-file.ts';
 import { type PlannedFile, publicMode, readIfAny } from '../../set-up/changes.ts';
+import { dataDirOf, namesIn } from '../../set-up/data-directory.ts';
 import { memberUnit } from '../../set-up/machine.ts';
 import type { MemberAddress } from '../../set-up/member-address.ts';
 import {
   certificateFiles,
   hasOwnSettings,
   isAtAddress,
-  namesIn,
+  nameIn,
   settingsFile,
 } from '../../set-up/member-files.ts';
 import type { Paths } from '../../set-up/paths.ts';
@@ -24,13 +25,14 @@ export async function checkHost(
   invitation: Invitation,
 ): Promise<{ readonly hasData: boolean }> {
   const settings = await readIfAny(paths.member);
-  const hasData = (await namesIn(paths.data)).length > 0;
+  const dataDir = await dataDirOf(paths);
+  const hasData = (await namesIn(dataDir)).length > 0;
   if ((await readIfAny(paths.ca)) !== invitation.ca) {
     const { ca, caKey, memberCert, memberKey, rootPassword, admin, dropIn } = paths;
     const found = [
       ...(hasOwnSettings(settings) ? [paths.member] : []),
       ...[ca, caKey, memberCert, memberKey, rootPassword, admin, dropIn].filter(existsSync),
-      ...(hasData ? [paths.data] : []),
+      ...(hasData ? [dataDir] : []),
     ];
     if (found.length === 0) return { hasData };
     throw new Error(
@@ -96,7 +98,7 @@ function nameFor(
 ): string {
   const before = members.find(({ name, peerAddress }) => name !== '' && peerAddress === peer);
   if (before !== undefined) return before.name;
-  const own = /^name: *["']?([^"'\s]+)/m.exec(settings)?.[1] ?? hostname().split('.')[0] ?? '';
+  const own = nameIn(settings) ?? hostname().split('.')[0] ?? '';
   const isFree = own !== '' && members.every(({ name }) => name !== own);
   return isFree
     ? own
