@@ -304,6 +304,8 @@ describe('the set-up of a store', { concurrency: 2 }, () => {
     // The members dial another port, so the host sees what it would see behind a firewall.
     const { memberId } = json as { memberId: string };
     await move(memberId);
+    // As on a host whose earlier member was stopped and wiped.
+    b.enabled.add(memberUnit);
     await assertRefused(
       b,
       () => b.memberJoin(invitation),

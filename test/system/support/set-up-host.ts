@@ -107,12 +107,14 @@ export class SetUpHost implements Machine {
     if (verb === 'is-active' && (service === undefined || service.exit))
       throw new Error('inactive');
     if (verb === 'is-enabled' && !this.enabled.has(unit)) throw new Error('disabled');
+    if (words.includes('--property=ActiveState')) return service ? 'activating' : 'inactive';
     if (verb === 'show') return service?.exit === undefined ? 'success' : 'exit-code';
     if (verb === 'enable') this.enabled.add(unit);
     if (verb === 'disable') this.enabled.delete(unit);
     if (['restart', 'disable', 'stop'].includes(verb)) await this.stop(unit);
     const starts =
-      verb === 'enable' && words.includes('--now') && (service === undefined || service.exit);
+      (verb === 'start' || (verb === 'enable' && words.includes('--now'))) &&
+      (service === undefined || service.exit);
     if (verb === 'restart' || starts) await this.#start(unit);
     return '';
   }

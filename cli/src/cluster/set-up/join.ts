@@ -7,13 +7,14 @@ import { Changes, publicMode } from '../../set-up/changes.ts';
 import { dataDirOf, prepareDataDir } from '../../set-up/data-directory.ts';
 import {
   hasExited,
-  isEnabled,
+  isStarted,
   logOf,
   type Machine,
   memberUnit,
   requireRoot,
   requireUnit,
   startUnit,
+  stopUnit,
 } from '../../set-up/machine.ts';
 import { checkPorts, type MemberAddress, parseMemberAddress } from '../../set-up/member-address.ts';
 import { type Answer, type Context, isSilence, warn, withClient } from '../../shell/index.ts';
@@ -122,12 +123,14 @@ async function prepare(
       await checkReaches(member.peerAddress, tls);
     }),
   );
-  // An enabled member may hold its ports: its join was interrupted, or it has lost its data and starts again and again.
-  if (!(await isEnabled(machine, memberUnit))) {
+  return Changes.make(machine, async (changes) => {
+    // The service may hold the ports: a join was interrupted, or the member has lost its data and keeps restarting.
+    if (await isStarted(machine, memberUnit)) {
+      changes.onFailure(() => machine.run('systemctl', 'start', '--no-block', memberUnit));
+      await stopUnit(machine, memberUnit);
+    }
     await checkPorts(address, 'stop that program, or invite this host on another port (HOST:PORT)');
     await checkIsReached(address, tls);
-  }
-  return Changes.make(machine, async (changes) => {
     for (const file of files) await changes.write(file);
     // A kept copy may have come back for root alone.
     await chmod(paths.ca, publicMode);
