@@ -93,8 +93,17 @@ export function readAuthority({ cert, key }: Issued): Authority | undefined {
 
 /** @throws RangeError if a host is neither a host name nor an IP address. */
 export function issue(authority: Authority, options: CertificateOptions): Issued {
-  const { commonName, usages, hosts = [], validFrom = recently(), validTo } = options;
   const { publicKey, privateKey } = keyPair();
+  return { cert: certify(authority, publicKey, options), key: pemOfKey(privateKey) };
+}
+
+/** Like {@link issue}, for an existing key. Returns the certificate in PEM. */
+export function certify(
+  authority: Authority,
+  publicKey: KeyObject,
+  options: CertificateOptions,
+): string {
+  const { commonName, usages, hosts = [], validFrom = recently(), validTo } = options;
   const spki = publicKey.export({ type: 'spki', format: 'der' });
   const purposes = usages.map((usage) => objectId(oids[`${usage}Auth`]));
   const cert = signed(authority.privateKey, [
@@ -110,7 +119,7 @@ export function issue(authority: Authority, options: CertificateOptions): Issued
         : [extension(oids.subjectAltName, sequence(...hosts.map(generalName)))]),
     ]),
   ]);
-  return { cert: pem('CERTIFICATE', cert), key: pemOfKey(privateKey) };
+  return pem('CERTIFICATE', cert);
 }
 
 function recently(): Date {
@@ -155,6 +164,11 @@ export function signed(privateKey: KeyObject, fields: readonly Buffer[]): Buffer
 
 /** Method 1 of RFC 5280, 4.2.1.2: SHA-1 of the public key without its algorithm. */
 function keyIdOf(publicKey: KeyObject): Buffer {
+  // An operator's own certificate may have an RSA key.
+  if (publicKey.asymmetricKeyType === 'rsa')
+    return createHash('sha1')
+      .update(publicKey.export({ type: 'pkcs1', format: 'der' }))
+      .digest();
   const { x = '', y = '' } = publicKey.export({ format: 'jwk' });
   const point = [Buffer.from([4]), Buffer.from(x, 'base64url'), Buffer.from(y, 'base64url')];
   return createHash('sha1').update(Buffer.concat(point)).digest();

@@ -1,7 +1,5 @@
-/** The settings and the certificate of a member that the package runs. */
-import { X509Certificate } from 'node:crypto';
+/** The settings of a member that the package runs. */
 import { formatAddress, parseAddress } from '@lockstep/client/internal/base';
-import { type Authority, type Issued, issue } from '../certificates/certificate.ts';
 import { type PlannedFile, publicMode, secretMode } from './changes.ts';
 import type { MemberAddress } from './member-address.ts';
 import type { Paths } from './paths.ts';
@@ -16,19 +14,6 @@ export function hasOwnSettings(settings: string | undefined): boolean {
   return activeLines(settings).some(
     (line) => !packagedLines.includes(line) && keyOf(line) !== 'data-dir',
   );
-}
-
-/** The certificate is valid as long as its CA. */
-export function memberCertificate(ca: Authority, { host }: MemberAddress): Issued {
-  const validTo = new Date(new X509Certificate(ca.cert).validTo);
-  return issue(ca, { commonName: 'member', usages: ['server', 'client'], hosts: [host], validTo });
-}
-
-export function certificateFiles(paths: Paths, { cert, key }: Issued): PlannedFile[] {
-  return [
-    { path: paths.memberCert, text: cert, mode: publicMode },
-    { path: paths.memberKey, text: key, ...ofMember },
-  ];
 }
 
 interface Settings {

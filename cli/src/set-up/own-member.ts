@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Auth, LockstepError, UnauthenticatedError } from '@lockstep/client';
 import { bootstrapCluster, hasMemberData } from '@lockstep/server/internal/start';
-import { type Authority, createAuthority } from '../certificates/certificate.ts';
+import { createAuthority, type Issued } from '../certificates/certificate.ts';
 import { type Context, isSilence, UsageError, withClient } from '../shell/index.ts';
 import { listenFault } from '../shell/listen-fault.ts';
 import { soleConfigOf } from '../snapshots/restore.ts';
@@ -31,23 +31,31 @@ import {
   parseMemberAddress,
 } from './member-address.ts';
 import {
-  addressIn,
+  addedNames,
   certificateFiles,
-  hasOwnSettings,
+  extendedCertificate,
+  installedCertificate,
   memberCertificate,
-  nameIn,
-  ofMember,
-  settingsFile,
-} from './member-files.ts';
+  parseTlsSans,
+  untilServed,
+} from './member-certificate.ts';
+import { addressIn, hasOwnSettings, nameIn, ofMember, settingsFile } from './member-files.ts';
 import { newMembershipRecord, pastMembership } from './membership-record.ts';
 import type { Paths } from './paths.ts';
 import { assignment, isMarked, markIn, markOf } from './settings-file.ts';
+
+export interface MemberOptions {
+  readonly address?: string | undefined;
+  readonly tlsSan?: readonly string[] | undefined;
+}
 
 export interface OwnMember {
   /** How root reaches the member. */
   readonly access: Access;
   /** Empty if an earlier `init` has written them. */
   readonly files: readonly PlannedFile[];
+  /** The certificate with further names for the member of an earlier `init`, if it needs one. */
+  readonly extension: readonly PlannedFile[];
   readonly hasData: boolean;
 }
 
@@ -64,9 +72,10 @@ const rejoin =
  */
 export async function planMember(
   machine: Machine,
-  given: string | undefined,
+  { address: given, tlsSan }: MemberOptions,
   withOtherStore: string,
 ): Promise<OwnMember> {
+  const names = parseTlsSans(tlsSan);
   const { paths } = machine;
   const [settings, access] = [await readIfAny(paths.member), await adminAccess(paths)];
   const dataDir = await dataDirOf(paths);
@@ -81,7 +90,7 @@ export async function planMember(
     const hasData = hasMemberData(dataDir) || (await isActive(machine, memberUnit));
     if (!hasData) await checkWasAlone(paths, settings);
     await checkSameAddress(paths, access, given);
-    return { access, files: [], hasData };
+    return { access, files: [], extension: await planExtension(paths, names), hasData };
   }
   if (markIn(settings) === 'member join')
     throw new Error(
@@ -99,10 +108,16 @@ export async function planMember(
     );
     if (foreign !== undefined) refuse(`${foreign} is an existing file`);
   }
-  return {
-    ...newMember(paths, await freeAddress(given, withOtherStore), settings),
-    hasData: false,
-  };
+  return newMember(paths, await freeAddress(given, withOtherStore), names, settings);
+}
+
+async function planExtension(paths: Paths, names: readonly string[]): Promise<PlannedFile[]> {
+  if (names.length === 0) return [];
+  const installed = await installedCertificate(paths);
+  if (installed === undefined)
+    throw new Error(`cannot add a name because ${paths.memberCert} is missing or corrupt`);
+  const cert = extendedCertificate(await authorityIn(paths), installed, names);
+  return cert === undefined ? [] : certificateFiles(paths, { cert });
 }
 
 /** @throws Error unless this member is known to have always been alone, because other members may still be serving. */
@@ -123,10 +138,11 @@ async function checkWasAlone(paths: Paths, settings: string | undefined): Promis
 /** Plans the member for the backup of a lost store. It has the CA of that store, which the clients trust. */
 export async function planSuccessor(
   machine: Machine,
-  given: string | undefined,
+  { address: given, tlsSan }: MemberOptions,
   kept: Access,
 ): Promise<OwnMember> {
   const { paths } = machine;
+  const names = [...(await addedNames(paths)), ...parseTlsSans(tlsSan)];
   const ca = await authorityIn(paths);
   await stopUnit(machine, memberUnit);
   const settings = await readIfAny(paths.member);
@@ -136,11 +152,11 @@ export async function planSuccessor(
   );
   const endpoints = [address.client];
   const files = [
-    ...loginFiles(paths, address, ca, kept.login?.password ?? ''),
+    ...loginFiles(paths, memberCertificate(ca, address, names), kept.login?.password ?? ''),
     await adminFile(paths, endpoints),
     firstSettings(paths, address, settings),
   ];
-  return { access: { ...kept, endpoints }, files, hasData: false };
+  return { access: { ...kept, endpoints }, files, extension: [], hasData: false };
 }
 
 /** Returns the address in the settings, unless they were copied from another host. */
@@ -181,8 +197,9 @@ async function checkSameAddress(
 function newMember(
   paths: Paths,
   address: MemberAddress,
+  names: readonly string[],
   settings: string | undefined,
-): Omit<OwnMember, 'hasData'> {
+): OwnMember {
   const ca = createAuthority('Lockstep members', new Date(Date.now() + certificateMs));
   const password = randomBytes(16).toString('hex');
   const variables = {
@@ -196,12 +213,17 @@ function newMember(
     firstSettings(paths, address, settings),
     { path: paths.ca, text: ca.cert, mode: publicMode },
     { path: paths.caKey, text: ca.key, mode: secretMode },
-    ...loginFiles(paths, address, ca, password),
+    ...loginFiles(paths, memberCertificate(ca, address, names), password),
     newMembershipRecord(paths),
     { path: paths.admin, text: marked(admin), mode: secretMode },
   ];
   const login = { name: 'root', password };
-  return { access: { endpoints: [address.client], ca: ca.cert, login }, files };
+  return {
+    access: { endpoints: [address.client], ca: ca.cert, login },
+    files,
+    extension: [],
+    hasData: false,
+  };
 }
 
 function firstSettings(
@@ -214,19 +236,14 @@ function firstSettings(
 }
 
 /** Returns the files with which the member and root know each other. */
-function loginFiles(
-  paths: Paths,
-  address: MemberAddress,
-  ca: Authority,
-  password: string,
-): PlannedFile[] {
+function loginFiles(paths: Paths, certificate: Issued, password: string): PlannedFile[] {
   const dropIn = [
     '# A new store requires this password from its first request.',
     '[Service]',
     `Environment=ETCD_ROOT_PASSWORD_FILE=${paths.rootPassword}`,
   ];
   return [
-    ...certificateFiles(paths, memberCertificate(ca, address)),
+    ...certificateFiles(paths, certificate),
     { path: paths.rootPassword, text: `${password}\n`, ...ofMember },
     { path: paths.dropIn, text: marked(dropIn), mode: publicMode },
   ];
@@ -258,13 +275,13 @@ async function createCluster({ io }: Context, machine: Machine, file: string | u
 /** Writes the files, starts the service, and resolves when the member answers. */
 export async function startMember(
   context: Context,
-  { access, files, hasData }: OwnMember,
+  { access, files, extension, hasData }: OwnMember,
   { machine, changes, restore }: Start,
 ): Promise<void> {
   const data = await dataDirOf(machine.paths);
   if (files.length > 0) changes.onFailure(() => machine.run('systemctl', 'daemon-reload'));
   if (!hasData) await stopUnit(machine, memberUnit);
-  for (const file of files) await changes.write(file);
+  for (const file of [...files, ...extension]) await changes.write(file);
   if (files.length > 0 && !hasData) {
     changes.onFailure(async () => {
       await machine.run('systemctl', 'disable', '--now', memberUnit);
@@ -280,7 +297,7 @@ export async function startMember(
       await withClient(contextOf(context, access), (client) => new Auth(client).users(), {
         enablesAuth: true,
       });
-      return;
+      break;
     } catch (error) {
       if (error instanceof UnauthenticatedError) throw outdatedPassword(machine.paths, error);
       if (!(error instanceof LockstepError) || !(error.retryable || isSilence(error))) throw error;
@@ -293,4 +310,5 @@ export async function startMember(
       await sleep(500);
     }
   }
+  if (extension.length > 0) await untilServed(machine.paths, access.endpoints[0] ?? '');
 }

@@ -19,6 +19,7 @@ import { localAccess } from '../../../cli/src/reboots/set-up/local-access.ts';
 import { forgetEndpoint } from '../../../cli/src/set-up/admin-file.ts';
 import { agentUnit, memberUnit } from '../../../cli/src/set-up/machine.ts';
 import { parseMemberAddress } from '../../../cli/src/set-up/member-address.ts';
+import { namesOf, servedCertificate } from '../../../cli/src/set-up/member-certificate.ts';
 import { variablesIn } from '../../../cli/src/set-up/settings-file.ts';
 import { lockstep } from '../../support/command.ts';
 import { write } from '../../support/installed-package.ts';
@@ -151,6 +152,39 @@ describe('the set-up of a store', { concurrency: 2 }, () => {
     await c.stop(memberUnit);
     assert.match(await add(a, c), /3 voters and can tolerate/);
     assert.equal((await membersAt(a)).length, 3);
+  });
+
+  test('--tls-san adds names to running members, and a repair keeps them', async (t) => {
+    const [a, b] = [await newHost(t), await newHost(t)];
+    const servedNames = async ({ address, paths }: Host) => {
+      const served = await servedCertificate(address, readFileSync(paths.ca, 'utf8'));
+      return namesOf(served ?? assert.fail('no certificate')).filter((name) =>
+        /example/.test(name),
+      );
+    };
+    const join = async (...names: string[]) =>
+      b.memberJoin((await a.invite(b.address, {}, names)).invitation);
+    await a.memberInit(a.address, undefined, ['a.example']);
+    await join('b.example');
+    const state = async () => [
+      await membersAt(a),
+      [a, b].map((host) => [host.services.get(memberUnit), filesOf(host)['member-key.pem']]),
+    ];
+    const before = await state();
+    await a.init({ notify: false, tlsSan: ['Store.example'] });
+    await join('store.example');
+    assert.deepEqual(await servedNames(a), ['a.example', 'store.example']);
+    assert.deepEqual(await servedNames(b), ['b.example', 'store.example']);
+    assert.deepEqual(await state(), before);
+    assert.match(String((await join('store.example')).text), /nothing was changed/);
+    assert.deepEqual((await a.memberInit(a.address, undefined, ['a.example'])).json.files, []);
+    await asRoot(a, 'put', 'a', '1', '--endpoints', b.address.replace('127.0.0.1', 'localhost'));
+
+    await asRoot(a, 'member', 'remove', (await join()).json.memberId);
+    await destroy(b);
+    rmSync(b.paths.data, { recursive: true });
+    await join();
+    assert.deepEqual(await servedNames(b), ['b.example', 'store.example']);
   });
 
   test('a removed first member creates no cluster, even if the others were invited elsewhere', async (t) => {

@@ -73,12 +73,12 @@ export class SetUpHost implements Machine {
     return join(contextWith({}, input), { token, options }, this);
   }
 
-  memberInit(address: string | undefined, restore?: string): Promise<Answer> {
-    return memberInit(contextWith({}), { address, restore }, this);
+  memberInit(address: string | undefined, restore?: string, tlsSan?: string[]): Promise<Answer> {
+    return memberInit(contextWith({}), { address, restore, tlsSan }, this);
   }
 
-  async invite(address: string, env: Record<string, string> = {}) {
-    const answer = await invite(contextWith(env), address, this);
+  async invite(address: string, env: Record<string, string> = {}, tlsSan?: string[]) {
+    const answer = await invite(contextWith(env), { address, tlsSan }, this);
     return { ...answer, invitation: String(answer.text) };
   }
 

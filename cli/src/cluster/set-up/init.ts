@@ -5,12 +5,17 @@ import { adminAccess, notFirstHost } from '../../set-up/admin-file.ts';
 import { Changes } from '../../set-up/changes.ts';
 import { dataDirOf, namesIn } from '../../set-up/data-directory.ts';
 import { type Machine, memberUnit, requireRoot, requireUnit } from '../../set-up/machine.ts';
-import { type OwnMember, planMember, planSuccessor, startMember } from '../../set-up/own-member.ts';
+import {
+  type MemberOptions,
+  type OwnMember,
+  planMember,
+  planSuccessor,
+  startMember,
+} from '../../set-up/own-member.ts';
 import { type Answer, type Context, withClient } from '../../shell/index.ts';
 import { standingOf, statusAt } from './standing.ts';
 
-export interface InitOptions {
-  readonly address?: string | undefined;
+export interface InitOptions extends MemberOptions {
   /** The path of a backup. */
   readonly restore?: string | undefined;
 }
@@ -49,16 +54,12 @@ export async function init(
   };
 }
 
-async function plan(
-  context: Context,
-  { address, restore }: InitOptions,
-  machine: Machine,
-): Promise<OwnMember> {
+async function plan(context: Context, options: InitOptions, machine: Machine): Promise<OwnMember> {
   const { paths } = machine;
-  if (restore === undefined) {
+  if (options.restore === undefined) {
     return planMember(
       machine,
-      address,
+      options,
       'to add a member to a manually configured cluster, use "lockstep member add NAME --peer-address HOST:PORT"',
     );
   }
@@ -74,7 +75,7 @@ async function plan(
     kept.endpoints.map((endpoint) => statusAt(contextOf(context, kept), endpoint)),
   );
   const running = kept.endpoints.filter((_, at) => statuses[at] !== undefined);
-  if (running.length === 0) return planSuccessor(machine, address, kept);
+  if (running.length === 0) return planSuccessor(machine, options, kept);
   throw new Error(
     `the cluster in ${paths.admin} is still responding at ${running}, so nothing was changed; to add this host, run "lockstep member invite ADDRESS | lockstep member join -"`,
   );

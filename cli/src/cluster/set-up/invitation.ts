@@ -16,6 +16,8 @@ export interface Invitation {
   readonly login: { readonly name: string; readonly password: string };
   /** Missing if the member runs already. */
   readonly certificate?: Issued | undefined;
+  /** For a running member that gets a further name: a certificate in PEM for its existing key. */
+  readonly extendedCertificate?: string | undefined;
 }
 
 const prefix = 'lockstep-invitation-';
@@ -36,8 +38,13 @@ function isInvitation({
   ca,
   login,
   certificate,
+  extendedCertificate = '',
 }: Invitation): boolean {
-  const texts = [ca, ...(certificate === undefined ? [] : [certificate.cert, certificate.key])];
+  const texts = [
+    ca,
+    extendedCertificate,
+    ...(certificate === undefined ? [] : [certificate.cert, certificate.key]),
+  ];
   return (
     endpoints.length > 0 &&
     [address, memberId, login.name, login.password, ...endpoints].every(isLine) &&

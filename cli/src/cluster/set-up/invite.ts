@@ -22,7 +22,12 @@ import {
 import { Changes } from '../../set-up/changes.ts';
 import { type Machine, requireRoot } from '../../set-up/machine.ts';
 import { type MemberAddress, parseMemberAddress } from '../../set-up/member-address.ts';
-import { memberCertificate } from '../../set-up/member-files.ts';
+import {
+  extendedCertificate,
+  memberCertificate,
+  parseTlsSans,
+  servedCertificate,
+} from '../../set-up/member-certificate.ts';
 import { type Answer, type Context, isSilence, withClient } from '../../shell/index.ts';
 import { encodeInvitation, type Invitation } from './invitation.ts';
 import { statusOf } from './standing.ts';
@@ -43,8 +48,18 @@ interface Inviting {
 /** The members notice within this time that the link to a lost host is dead. */
 const linkMsMax = 10_000;
 
-export async function invite(given: Context, operand: string, machine: Machine): Promise<Answer> {
-  const address = parseMemberAddress(operand, 'the address');
+export interface InviteOptions {
+  readonly address: string;
+  readonly tlsSan?: readonly string[] | undefined;
+}
+
+export async function invite(
+  given: Context,
+  options: InviteOptions,
+  machine: Machine,
+): Promise<Answer> {
+  const address = parseMemberAddress(options.address, 'the address');
+  const names = parseTlsSans(options.tlsSan);
   requireRoot(machine);
   const { paths } = machine;
   const access = await adminAccess(paths);
@@ -74,10 +89,25 @@ export async function invite(given: Context, operand: string, machine: Machine):
       endpoints,
       ca: authority.cert,
       login: await invitedLogin(client, authority),
-      certificate: state === 'open' ? memberCertificate(authority, address) : undefined,
+      ...(state === 'open'
+        ? { certificate: memberCertificate(authority, address, names) }
+        : { extendedCertificate: await extendedFor(authority, address, names) }),
     });
     return { json: { memberId: member.memberId, invitation }, text: [invitation], notes };
   });
+}
+
+async function extendedFor(
+  authority: Authority,
+  { client }: MemberAddress,
+  names: readonly string[],
+): Promise<string | undefined> {
+  if (names.length === 0) return undefined;
+  const served = await servedCertificate(client, authority.cert);
+  if (served !== undefined) return extendedCertificate(authority, served, names);
+  throw new Error(
+    `cannot add a name because the member's current certificate could not be read from ${client}: check that this host can reach that port`,
+  );
 }
 
 function listed({ endpoints }: Context, client: Client): Promise<readonly MemberInfo[]> {

@@ -3,7 +3,7 @@ import { chmod } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LockstepError, type MemberInfo, Members } from '@lockstep/client';
 import { contextOf } from '../../set-up/access.ts';
-import { Changes, publicMode } from '../../set-up/changes.ts';
+import { Changes, type PlannedFile, publicMode } from '../../set-up/changes.ts';
 import { dataDirOf, prepareDataDir } from '../../set-up/data-directory.ts';
 import {
   hasExited,
@@ -17,11 +17,13 @@ import {
   stopUnit,
 } from '../../set-up/machine.ts';
 import { checkPorts, type MemberAddress, parseMemberAddress } from '../../set-up/member-address.ts';
+import { untilServed } from '../../set-up/member-certificate.ts';
 import { type Answer, type Context, isSilence, warn, withClient } from '../../shell/index.ts';
 import { listenFault } from '../../shell/listen-fault.ts';
 import { givenInvitation, type Invitation } from './invitation.ts';
 import { checkFormerMember, checkHost, planFiles } from './joined-files.ts';
-import { checkIsReached, checkReaches } from './peer-check.ts';
+import { planCertificate } from './offered-certificate.ts';
+import { checkIsReached, checkReaches, type PeerTls } from './peer-check.ts';
 import { standingOf, statusAt, statusOf } from './standing.ts';
 
 interface Joining {
@@ -47,7 +49,11 @@ export async function join(given: Context, operand: string, machine: Machine): P
   const members = await membersOf(joining);
   if (host.hasData) await checkFormerMember(machine.paths, address, members);
   const running = host.hasData ? await runningMember(joining, members) : undefined;
-  const written = running === undefined ? await prepare(joining, members, host.hasData) : [];
+  const tls = running === undefined ? tlsOfNewMember(invitation, members, host.hasData) : undefined;
+  const certificate = await planCertificate(machine.paths, invitation, tls !== undefined);
+  const written = tls
+    ? await prepare(joining, members, tls, certificate.files)
+    : await replaceCertificate(joining, certificate.files, running !== undefined);
   if (running === undefined) await startUnit(machine, memberUnit);
   const memberId = running?.memberId ?? invitation.memberId;
   const all = await untilVoting(joining, memberId);
@@ -57,10 +63,10 @@ export async function join(given: Context, operand: string, machine: Machine): P
     json: { name, memberId, address: address.client, voters, survives, files: written },
     text: [
       ...written.map((path) => `wrote ${path}`),
-      `Member ${name} is a voter and is serving at ${address.client}${running ? '; nothing was changed' : ''}.`,
+      `Member ${name} is a voter and is serving at ${address.client}${running && written.length === 0 ? '; nothing was changed' : ''}.`,
       sentence,
     ],
-    warnings,
+    warnings: [...certificate.warnings, ...warnings],
   };
 }
 
@@ -98,25 +104,42 @@ async function runningMember(
   return members.find(({ memberId }) => memberId === status.header.memberId);
 }
 
-/** Writes the files of a new member, and returns their paths. @throws Error if the member could not join. */
-async function prepare(
-  { context, machine, invitation, address }: Joining,
+/** Returns undefined if this host's data may belong to the invited member. @throws Error if the invitation is no longer valid. */
+function tlsOfNewMember(
+  { memberId, certificate, ca }: Invitation,
   members: readonly MemberInfo[],
   hasData: boolean,
-): Promise<readonly string[]> {
-  const { paths } = machine;
-  const { certificate, ca } = invitation;
-  const place = members.find(({ memberId }) => memberId === invitation.memberId);
+): PeerTls | undefined {
+  const place = members.find((member) => member.memberId === memberId);
   if (place === undefined)
     throw new Error(`the invitation was revoked or replaced: ${inviteAgain}`);
-  if (place.name !== '' || certificate === undefined) {
-    if (hasData) return [];
-    throw new Error(
-      `this invitation has already been used; if that member is lost, ${inviteAgain}`,
-    );
-  }
-  const tls = { ...certificate, ca };
-  const files = await planFiles(paths, { address, members, tls });
+  if (place.name === '' && certificate !== undefined) return { ...certificate, ca };
+  if (hasData) return undefined;
+  throw new Error(`this invitation has already been used; if that member is lost, ${inviteAgain}`);
+}
+
+/** A running member loads the certificate without a restart. Returns the paths of the written files. */
+function replaceCertificate(
+  { machine, address }: Joining,
+  files: readonly PlannedFile[],
+  isRunning: boolean,
+): Promise<readonly string[]> {
+  return Changes.make(machine, async (changes) => {
+    for (const file of files) await changes.write(file);
+    if (isRunning && files.length > 0) await untilServed(machine.paths, address.client);
+    return changes.written;
+  });
+}
+
+/** Writes the files of a new member, and returns their paths. @throws Error if the member could not join. */
+async function prepare(
+  { context, machine, address }: Joining,
+  members: readonly MemberInfo[],
+  tls: PeerTls,
+  certificateFiles: readonly PlannedFile[],
+): Promise<readonly string[]> {
+  const { paths } = machine;
+  const files = await planFiles(paths, { address, members, ca: tls.ca, certificateFiles });
   await Promise.all(
     members.map(async (member) => {
       if (member.peerAddress === address.peer || !(await statusOf(context, member))) return;

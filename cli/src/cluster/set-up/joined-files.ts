@@ -7,17 +7,10 @@ import { type PlannedFile, publicMode, readIfAny } from '../../set-up/changes.ts
 import { dataDirOf, namesIn } from '../../set-up/data-directory.ts';
 import { memberUnit } from '../../set-up/machine.ts';
 import type { MemberAddress } from '../../set-up/member-address.ts';
-import {
-  certificateFiles,
-  hasOwnSettings,
-  isAtAddress,
-  nameIn,
-  settingsFile,
-} from '../../set-up/member-files.ts';
+import { hasOwnSettings, isAtAddress, nameIn, settingsFile } from '../../set-up/member-files.ts';
 import type { Paths } from '../../set-up/paths.ts';
 import { isMarked } from '../../set-up/settings-file.ts';
 import type { Invitation } from './invitation.ts';
-import type { PeerTls } from './peer-check.ts';
 
 /** Changes nothing. @throws Error if the host has files of another store. */
 export async function checkHost(
@@ -60,13 +53,14 @@ export async function checkFormerMember(
 interface Joined {
   readonly address: MemberAddress;
   readonly members: readonly MemberInfo[];
-  readonly tls: PeerTls;
+  readonly ca: string;
+  readonly certificateFiles: readonly PlannedFile[];
 }
 
 /** Changes nothing. @throws Error if a person has written the settings. */
 export async function planFiles(
   paths: Paths,
-  { address, members, tls }: Joined,
+  { address, members, ca, certificateFiles }: Joined,
 ): Promise<PlannedFile[]> {
   const earlier = await readIfAny(paths.member);
   if (hasOwnSettings(earlier) && !isMarked(earlier)) {
@@ -82,8 +76,8 @@ export async function planFiles(
   const endpoints = [address.client, ...others.map(({ clientAddress }) => clientAddress)];
   return [
     // By this file, a repeated command knows the others as its own.
-    { path: paths.ca, text: tls.ca, mode: publicMode },
-    ...certificateFiles(paths, tls),
+    { path: paths.ca, text: ca, mode: publicMode },
+    ...certificateFiles,
     settingsFile(paths, { name, address, join }, earlier),
     // The host takes the place of the first one.
     ...((await adminAccess(paths)) === undefined ? [] : [await adminFile(paths, endpoints)]),

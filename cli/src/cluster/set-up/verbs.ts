@@ -1,3 +1,4 @@
+import { tlsSanOption } from '../../set-up/tls-san-option.ts';
 import { type Context, verb } from '../../shell/index.ts';
 
 async function machineOf({ io }: Context) {
@@ -14,6 +15,7 @@ export const setUpVerbs = [
     options: {
       '--address <address>':
         "HOST or HOST:PORT that other hosts use to reach this member (default: this host's address on the default route)",
+      ...tlsSanOption,
       '--restore <file>':
         'after losing all members, start from this backup and the secrets you saved from /etc/lockstep (put them back there first)',
     },
@@ -35,10 +37,11 @@ export const setUpVerbs = [
     operands: {
       address: { help: 'HOST or HOST:PORT that other hosts use to reach the new member' },
     },
+    options: tlsSanOption,
     examples: 'lockstep member invite 10.0.0.2 | ssh root@10.0.0.2 lockstep member join -',
-    async run(context, { address }) {
+    async run(context, options) {
       const { invite } = await import('./invite.ts');
-      return invite(context, address, await machineOf(context));
+      return invite(context, options, await machineOf(context));
     },
   }),
   verb({

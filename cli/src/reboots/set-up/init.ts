@@ -38,6 +38,7 @@ export interface InitOptions {
   readonly balancer?: readonly string[];
   readonly group?: string;
   readonly address?: string;
+  readonly tlsSan?: readonly string[];
   readonly newToken?: boolean;
   readonly dryRun?: boolean;
 }
@@ -134,6 +135,10 @@ async function planOf(context: Context, options: InitOptions, machine: Machine):
     throw new UsageError(
       `--address only applies to a new member, but ${context.endpointsFrom} points to an existing store`,
     );
+  if (hasStore && options.tlsSan !== undefined)
+    throw new UsageError(
+      `--tls-san only applies to this host's member, but ${context.endpointsFrom} points to another store`,
+    );
   if (dryRun !== true) requireRoot(machine);
   if (!hasStore && dryRun !== true) await requireUnit(machine, memberUnit);
   const { paths } = machine;
@@ -141,7 +146,7 @@ async function planOf(context: Context, options: InitOptions, machine: Machine):
     ? undefined
     : await planMember(
         machine,
-        address,
+        options,
         'to add a fleet to an existing store, specify its --endpoints',
       );
   // A new member has a new CA, so an earlier token is of no use.
@@ -311,7 +316,9 @@ function fleetLines(plan: Plan, found: Found): string[] {
 }
 
 function dryAnswer(plan: Plan, found: Found): Answer {
-  const files = [...(plan.member?.files ?? []).map(({ path }) => path), plan.machine.paths.token];
+  const memberFiles =
+    plan.member === undefined ? [] : [...plan.member.files, ...plan.member.extension];
+  const files = [...memberFiles.map(({ path }) => path), plan.machine.paths.token];
   return {
     json: { dryRun: true, group: plan.group, files },
     text: [...fleetLines(plan, found), ...listed('would write:', files), 'Nothing was changed.'],

@@ -1,3 +1,4 @@
+import { tlsSanOption } from '../../set-up/tls-san-option.ts';
 import { repeated, verb } from '../../shell/index.ts';
 import { agentOptions } from '../agent/agent-options.ts';
 
@@ -21,6 +22,7 @@ export const setUpVerbs = [
       '--group <name>': 'group for the hosts (web)',
       '--address <address>':
         "HOST or HOST:PORT that other hosts use to reach the new member (the default route's address)",
+      ...tlsSanOption,
       '--new-token': 'replace the join token; all hosts must then rejoin',
       '--dry-run': 'print what would be done',
     },
