@@ -91,12 +91,13 @@ export function nameIn(settings: string | undefined): string | undefined {
   return valueIn(settings, 'name');
 }
 
-/** Returns the member's address in the form of `--address`. */
+/** Returns the member's address in the form of `--address`, if the settings name one. */
 export function addressIn(settings: string | undefined): string | undefined {
   const peer = parseAddress(
     valueIn(settings, 'peer-advertise') ?? valueIn(settings, 'peer-listen') ?? '',
   );
-  return peer && formatAddress({ host: peer.host, port: peer.port - 1 });
+  if (peer === undefined || ['0.0.0.0', '::'].includes(peer.host)) return undefined;
+  return formatAddress({ host: peer.host, port: peer.port - 1 });
 }
 
 /** Returns whether the settings give the member this peer address. */
