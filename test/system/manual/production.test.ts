@@ -12,7 +12,10 @@ import { blocksOf } from './blocks.ts';
 import { Machine } from './machine.ts';
 import { assertShown, linesOf } from './output.ts';
 
-const blocks = blocksOf('docs/operate/production.md');
+/** `test/system/console/tls.test.ts` runs the block for the laptop. */
+const blocks = blocksOf('docs/operate/production.md').filter(
+  ({ code }) => !code.startsWith('# On your laptop'),
+);
 
 /** Types a block. The commands that set up a member must be its last lines. */
 async function typeBlock(

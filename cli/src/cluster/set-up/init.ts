@@ -48,6 +48,7 @@ export async function init(
       '',
       'To add a host:  lockstep member invite HOST | ssh root@HOST lockstep member join -',
       `To log in here: . ${paths.admin}`,
+      `Web console:    https://${endpoints}/ (import ${paths.ca} into your browser first)`,
       `Keep a secure copy of ca.pem, ca-key.pem and admin.env from ${paths.settings}. You need them to invite hosts, and to rebuild the cluster if all hosts are lost.`,
     ],
     warnings,

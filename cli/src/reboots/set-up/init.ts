@@ -305,7 +305,10 @@ function fleetLines(plan: Plan, found: Found): string[] {
   return [
     ...(member === undefined
       ? []
-      : [`member   ${member.access.endpoints[0]}, with TLS and authentication, as ${memberUnit}`]),
+      : [
+          `member   ${member.access.endpoints[0]}, with TLS and authentication, as ${memberUnit}`,
+          `console  https://${member.access.endpoints[0]}/`,
+        ]),
     found.groups.includes(group)
       ? `group    ${group}, existing policy unchanged`
       : `group    ${group}: one host at a time; the first host tests each update for an hour`,
