@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type StartOptions, startMember } from '@lockstep/server';
+import { startMember as startFakeMember } from '../../test/support/clients.ts';
 import { lockstep, type Outcome } from '../../test/support/command.ts';
 import { assertEnds } from './support/outcomes.ts';
 
@@ -33,6 +34,17 @@ test('commands call a member that has not started by its peer address', async (t
   assertEnds(await at('member replace 127.0.0.1:1'), 1, /has no name to reuse: specify --name/);
   const { stdout } = await at(`member remove ${memberId}`);
   assert.equal(stdout.toString(), `member 127.0.0.1:1 (${memberId}) removed\n`);
+});
+
+test('health --cluster ignores a removed member that is restarting, but not one that serves', async (t) => {
+  const [member, removed] = [await startFakeMember(t), await startFakeMember(t, { memberId: '9' })];
+  const health = () =>
+    lockstep(['health', '--cluster', '--endpoints', `${member.address},${removed.address}`]);
+  assert.equal((await health()).exitCode, 1);
+  removed.leaderId = undefined;
+  const { exitCode, stderr } = await health();
+  assert.equal(exitCode, 0);
+  assert.match(stderr, /is not a started member/);
 });
 
 test('status prints errors below the table, whose width stays', async (t) => {

@@ -5,6 +5,7 @@ import {
   type Context,
   counted,
   describeFailure,
+  isSilence,
   type Place,
   type Verb,
   verb,
@@ -92,7 +93,7 @@ export interface CheckedCluster {
   readonly members: readonly (MemberInfo & { readonly endpoint: string | undefined })[];
   /** The given endpoints that respond but are not in the member list, such as members of another cluster. */
   readonly unlisted: readonly string[];
-  /** The given endpoints that are neither in the member list nor reachable, such as removed members. */
+  /** The given endpoints that are neither in the member list nor serving, such as removed members. */
   readonly absent: readonly string[];
   readonly clusterId?: string | undefined;
 }
@@ -154,25 +155,35 @@ async function kindOf(
   endpoint: string,
 ): Promise<EndpointKind> {
   const { Maintenance } = await import('@lockstep/client');
-  const brief = { ...context, timeoutMs: Math.min(context.timeoutMs, nonMemberMsMax) };
+  const brief = {
+    ...context,
+    auth: undefined,
+    timeoutMs: Math.min(context.timeoutMs, nonMemberMsMax),
+  };
   try {
     const use = { endpoints: [endpoint] };
-    const { header } = await withClient(brief, (client) => new Maintenance(client).status(), use);
-    return isOtherName(cluster, endpoint, header) ? 'alias' : 'other';
+    const { header, leaderId } = await withClient(
+      brief,
+      (client) => new Maintenance(client).status(),
+      use,
+    );
+    if (isOtherName(cluster, endpoint, header)) return 'alias';
+    // A removed member responds for a moment each time its service restarts.
+    return header.clusterId === cluster.clusterId && leaderId === null ? 'absent' : 'other';
   } catch (error) {
     const { code, failures = [] } = error as { code?: unknown; failures?: Failures };
     // Each cluster from `member init` has its own CA.
     const hasResponded = failures.some(
       ([, { fault }]) => fault === 'untrusted' || fault === 'refused',
     );
-    return code === 'unavailable' && !hasResponded ? 'absent' : 'other';
+    return isSilence({ code }) && !hasResponded ? 'absent' : 'other';
   }
 }
 
 export function absentNotes({ absent }: CheckedCluster): string[] {
   return absent.map(
     (endpoint) =>
-      `${endpoint} is unreachable and is not a started member of this cluster; if it was removed, drop it from your endpoints`,
+      `${endpoint} is not serving and is not a started member of this cluster; if it was removed, drop it from your endpoints`,
   );
 }
 

@@ -96,7 +96,7 @@ test('--cluster checks each given endpoint, and each member once', async (t) => 
     assert.deepEqual([code, stdout.trim().split('\n').length], [0, 1]);
     assert.match(
       stderr,
-      new RegExp(`${foreign.address} is unreachable and is not a started member`),
+      new RegExp(`${foreign.address} is not serving and is not a started member`),
     );
   }
   assert.equal(perEndpoint.code, 1);
