@@ -28,6 +28,8 @@ export interface FleetSetUp {
   readonly behind?: 'Caddy';
   /** By default the options of the manual's recipe for HAProxy. */
   readonly agentOptions?: string;
+  /** For scenarios about the store alone, which begin after `prepare`. */
+  readonly withoutAgents?: true;
   /** Runs before the agents start. */
   prepare?(fleet: Fleet): Promise<void>;
   /** Sets up the store and the agents. By default, the store runs outside of the guests. */
@@ -73,7 +75,14 @@ export class Fleet {
   }
 
   /** Resolves when all guests serve requests and Lockstep counts them as up. */
-  async start({ guests, behind, agentOptions, prepare, setUp }: FleetSetUp): Promise<void> {
+  async start({
+    guests,
+    behind,
+    agentOptions,
+    withoutAgents,
+    prepare,
+    setUp,
+  }: FleetSetUp): Promise<void> {
     await addBridge();
     for (let number = 1; number <= guests; number++) {
       this.guests.push(await this.#startGuest(number));
@@ -88,6 +97,7 @@ export class Fleet {
       return answers.every(Boolean);
     });
     await this.during(Promise.resolve(prepare?.(this)));
+    if (withoutAgents) return;
     if (setUp === undefined) await this.#setUpByHand(agentOptions);
     else await this.during(setUp(this));
     await this.untilAllAreUp();

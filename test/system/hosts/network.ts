@@ -9,6 +9,9 @@ export const secondBalancer = '10.0.0.2';
 
 const ip = (words: string) => run('ip', words.split(' '));
 
+/** The network namespaces of the containers, by their address. */
+const namespaces = new Map<string, string>();
+
 export async function addBridge(): Promise<void> {
   await ip('link set lo up');
   // Without an address of its own, a bridge changes its address with its ports.
@@ -42,7 +45,22 @@ export async function addNamespace(number: number): Promise<string> {
   await ip(`link add ${portName(number)} up master guests type veth peer ${peer}`);
   await ip(`-netns ${name} address add ${guestAddress(number)}/16 dev eth0`);
   for (const device of ['lo', 'eth0']) await ip(`-netns ${name} link set ${device} up`);
+  namespaces.set(guestAddress(number), name);
   return `/run/netns/${name}`;
+}
+
+/**
+ * Drops the TCP packets of the container with this address that match a selector, such as `dport 2380`. A container
+ * cannot configure its own network. Returns a function that removes the rule.
+ */
+export async function dropPackets(
+  address: string,
+  selector: string,
+): Promise<() => Promise<unknown>> {
+  const rule = (verb: string) =>
+    ip(`-netns ${namespaces.get(address)} rule ${verb} ipproto tcp ${selector} blackhole`);
+  await rule('add');
+  return () => rule('delete');
 }
 
 export async function removePort(number: number): Promise<void> {

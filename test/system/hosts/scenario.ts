@@ -11,7 +11,7 @@ export interface Scenario extends FleetSetUp {
   /** The behaviour that the scenario expects. */
   readonly title: string;
   /** By default, the guests begin with the package under test installed. */
-  readonly beginsWith?: 'a release' | 'no package';
+  readonly beginsWith?: 'a release' | 'release 1.3' | 'no package';
   /** Returns the reason this machine cannot run the scenario, if it needs more than its platform. */
   whyUnavailable?(): string | undefined;
   /** Begins when all hosts are up, under requests, and with the rule that at most one host is down. */

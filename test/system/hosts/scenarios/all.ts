@@ -6,6 +6,7 @@ import { behindCaddy } from './behind-caddy.ts';
 import { failedUpdates, updateInSlot } from './installations.ts';
 import { rollout } from './rollout.ts';
 import { routineMonth } from './routine-month.ts';
+import { storeFrom13, storeRepairs } from './store-repairs.ts';
 import { threeMembers } from './three-members.ts';
 import { threeSteps } from './three-steps.ts';
 import { badKernels, failingService, powerCuts } from './trial-boots.ts';
@@ -17,6 +18,8 @@ export const scenarios: Readonly<Record<PlatformName, readonly Scenario[]>> = {
     routineMonth,
     threeMembers,
     threeSteps,
+    storeRepairs,
+    storeFrom13,
     behindCaddy,
     failedUpdates,
     updateInSlot,
