@@ -53,6 +53,15 @@ test('describeFailure suspects the client certificate after a reset, and not aft
   assert.match(describeFailure(other, origin).message, /start one with "lockstep serve"/);
 });
 
+test('describeFailure does not suggest starting a member whose certificate was rejected', async () => {
+  for (const fault of ['untrusted', 'misnamed']) {
+    assert.deepEqual(describeFailure(await errorAfter({ reason: 'invalid', fault }), at), {
+      message: 'cannot verify the certificate of 127.0.0.1:2379\n  (a:1: invalid)',
+      exitCode: 2,
+    });
+  }
+});
+
 test('describeFailure returns exit code 2 for a timeout, 3 for an unknown outcome, and otherwise 1', () => {
   assert.equal(describeFailure(new DeadlineError('late'), at).exitCode, 2);
   const ambiguous = describeFailure(new AmbiguousError('lost'), at);

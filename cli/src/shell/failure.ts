@@ -1,4 +1,5 @@
 import type { Failures } from '@lockstep/client/internal';
+import { localClusterHint } from '../set-up/local-cluster-hint.ts';
 
 /** Scripts depend on these codes. `lockstep help exit-codes` documents them. */
 export const exitCodes = {
@@ -96,13 +97,19 @@ function noMember(
   const named = endpointsFrom?.startsWith('--') === false ? ` (from ${endpointsFrom})` : '';
   const why = /\(.*\)$/.exec(message)?.[0];
   const faults = failures.map(([, { fault }]) => fault);
+  if (faults.length > 0 && faults.every((fault) => fault === 'untrusted' || fault === 'misnamed')) {
+    const message = `cannot verify the certificate of ${endpoints.join(', ')}${named}\n  ${why}`;
+    return { message, exitCode: exitCodes.noAnswer };
+  }
+  const isDefault = endpointsFrom === undefined && endpoints.join() === '127.0.0.1:2379';
   // With TLS 1.3, a member refuses a certificate by closing the connection.
   const next =
     faults.includes('reset') && tls?.()?.cert !== undefined
       ? 'the member may not trust the client certificate (check its log for "handshake_refused")'
       : endpointsFrom?.startsWith('/')
         ? 'its host may be rebooting; if not, check lockstep.service on that host'
-        : 'start one with "lockstep serve", or set --endpoints';
+        : (isDefault && localClusterHint()) ||
+          'start one with "lockstep serve", or set --endpoints';
   // The member gives the reason and the next step.
   if (why !== undefined && faults.includes('refused')) {
     return { message: why.slice(1, -1), exitCode: exitCodes.noAnswer };

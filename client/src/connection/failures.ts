@@ -7,6 +7,8 @@ export type ConnectionFault =
   | 'reset'
   /** The server's certificate is from another CA. */
   | 'untrusted'
+  /** The server's certificate does not cover the endpoint's host. */
+  | 'misnamed'
   /** The member belongs to another cluster than the client. */
   | 'foreign';
 

@@ -95,6 +95,7 @@ const faults: Readonly<Record<string, ConnectionFault>> = {
   UNABLE_TO_VERIFY_LEAF_SIGNATURE: 'untrusted',
   UNABLE_TO_GET_ISSUER_CERT_LOCALLY: 'untrusted',
   CERT_SIGNATURE_FAILURE: 'untrusted',
+  ERR_TLS_CERT_ALTNAME_INVALID: 'misnamed',
 };
 
 export function secureOptions({ ca, cert, key, serverName }: ClientTls): ConnectionOptions {

@@ -26,6 +26,13 @@ function statusAt(cluster: StoreCluster, { address }: Guest): Promise<Outcome> {
   return cluster.lockstep('status', `${address}:2379`);
 }
 
+async function forgetCredentials(cluster: StoreCluster): Promise<void> {
+  await cluster.check('a command without endpoints points to admin.env', async () => {
+    for (const guest of [cluster.fleet.guest(1), cluster.fleet.guest(3)])
+      assert.match((await attempt(guest, 'lockstep status --timeout 1s')).output, /admin\.env/);
+  });
+}
+
 async function addName(cluster: StoreCluster): Promise<void> {
   const { guests } = cluster.fleet;
   const [first, admin] = guests as [Guest, Guest];
@@ -160,6 +167,7 @@ export const storeRepairs: Scenario = {
 
   async play(fleet) {
     const cluster = await StoreCluster.start(fleet);
+    await forgetCredentials(cluster);
     for (const step of [addName, partitionFirst, loseOtherDisk, joinBehindFirewall, removeFirst])
       await step(cluster);
     await cluster.finish();
