@@ -213,7 +213,7 @@ describe('the console of a cluster with users', { skip: noBrowser }, () => {
     await page.getByRole('button', { name: 'Log out' }).waitFor({ state: 'detached' });
     await auth.enable();
     await page
-      .getByText('You are not allowed to read all keys: you need the right to read all keys.')
+      .getByText('You are not allowed to read all keys: you need permission to read all keys.')
       .waitFor();
   });
 });

@@ -36,7 +36,7 @@ test('lockstep serve --check describes a gateway, and warns of variables for mem
   );
   const warnings = stderr.trim().split('\n');
   assert.equal(warnings.length, 2, stderr);
-  assert.match(stderr, /LOCKSTEP_DATA_DIR, ETCD_INITIAL_CLUSTER: no effect/);
+  assert.match(stderr, /ignoring LOCKSTEP_DATA_DIR, ETCD_INITIAL_CLUSTER because/);
   assert.match(
     stderr,
     /ETCD_ROOT_PASSWORD has no effect on a gateway: users are managed by the upstream cluster/,

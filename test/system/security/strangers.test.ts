@@ -39,7 +39,7 @@ test('a process with the identity of another member is refused, and the cluster 
       const twice = `${c.plan.initialCluster},c=${peerAddress}`;
       const doubled = await lockstep([...serveArguments({ ...c.plan, initialCluster: twice })]);
       assert.equal(doubled.code, 1);
-      assert.match(doubled.stderr, /--initial-cluster names "c" more than once/);
+      assert.match(doubled.stderr, /--initial-cluster lists "c" more than once/);
     },
   );
 
