@@ -289,6 +289,8 @@ export interface HostRecord {
         readonly isSuspect?: boolean | undefined;
       }
     | undefined;
+  /** The kernel packages that the agent has installed but not yet booted successfully. Added in 1.4. */
+  readonly newKernels?: readonly string[] | undefined;
   /** The blocked packages from the host's own failures that it still has, and since when. Added in 1.4. */
   readonly retesting?: { readonly since: number; readonly packages: readonly string[] } | undefined;
   /**

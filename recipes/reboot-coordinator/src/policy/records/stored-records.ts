@@ -151,6 +151,7 @@ const host: FieldsOf<HostRecord> = {
       isSuspect: optional(flag),
     }),
   ),
+  newKernels: optional(texts),
   retesting: optional(record({ since: time, packages: texts })),
   services: optional(texts),
   earlier: optional(listOf(record({ version: text, ms: duration }))),

@@ -71,11 +71,13 @@ function failureFor(host: RegisteredHost, event: HostEvent, at: number): Blame {
 function inSlot(host: RegisteredHost, reason: string, at: number, only?: 'kernel'): Blame {
   const { phase } = host;
   if (!isHolding(phase) || phase.slot.wasRed === true) return undefined;
-  const { id, installed: packages, version: before } = phase.slot;
+  const { id, installed, version: before } = phase.slot;
   const booted = bootedVersion(host);
   // A requested reboot into the same version brings no update that could be at fault.
   const isUpdate = phase.request.origin === 'source' || booted !== before;
   const isNewKernel = (booted !== undefined && booted !== before) || undefined;
+  // The kernel may have been installed under an earlier slot.
+  const packages = installed ?? (isNewKernel && host.newKernels);
   const failure = { id, at, reason, version: isUpdate ? booted : undefined, isNewKernel };
   if (only === 'kernel') return { ...failure, packages: kernelsAmong(packages) };
   if (packages === undefined || packages.length === 0) return failure;

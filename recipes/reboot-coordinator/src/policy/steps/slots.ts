@@ -4,6 +4,7 @@
  */
 
 import { PolicyError } from '../fault.ts';
+import { kernelsAmong } from '../records/packages.ts';
 import {
   type Drain,
   drainOf,
@@ -151,7 +152,8 @@ export function installing(host: RegisteredHost, grant: string, at: number): Ste
     { kind: 'installing' },
     at,
   );
-  return { host: { ...withAttempt(host), phase: next }, kind: 'installing' };
+  const newKernels = kernelsAmong(packages) ?? host.newKernels;
+  return { host: { ...withAttempt(host), phase: next, newKernels }, kind: 'installing' };
 }
 
 /** Notes that the host does not have these packages of its installation, so that they do not count as tried. */
@@ -234,9 +236,10 @@ export function finished(host: RegisteredHost, grant: string, at: number): Step 
   const packages = phase.lastFailure === undefined ? slot.installed : undefined;
   const last =
     packages === undefined ? host.installed : { at, packages: withUntested(host, packages) };
-  const kernelChangedAt = host.version === slot.version ? host.kernelChangedAt : updatedAt;
+  const kernel =
+    host.version === slot.version ? {} : { kernelChangedAt: updatedAt, newKernels: undefined };
   const repeats = repeatsAfter(host, was, at);
-  const next = { ...host, phase, updatedAt, kernelChangedAt, installed: last, repeats };
+  const next = { ...host, ...kernel, phase, updatedAt, installed: last, repeats };
   // An installation without a reboot keeps the running kernel's healthy time.
   const done = isInPlace ? withClockResumed(next, at) : withClockRestarted(next, at);
   return { host: done, kind: 'done', releases: was.slot, endsOrder: host.via !== 'agent' };
