@@ -41,6 +41,8 @@ const requestMsMax = 5_000;
 export class HealthPort implements Balancer {
   /** The addresses that have asked most recently. */
   readonly probeSources = new Set<string>();
+  /** The addresses of this host at which they have asked. */
+  readonly probedAddresses = new Set<string>();
   readonly #options: HealthPortOptions;
   readonly #silenceMs: number;
   readonly #startedAt: number;
@@ -58,16 +60,13 @@ export class HealthPort implements Balancer {
     const limits = { requestTimeout: requestMsMax, connectionsCheckingInterval: requestMsMax };
     const server = createServer(limits, (_, response) => void this.#respond(response));
     server.maxConnections = socketsMax;
-    server.on('connection', (socket) => this.#noteAsker(socket.unref().remoteAddress ?? ''));
+    server.on('connection', (socket) => {
+      remember(this.probeSources, socket.unref().remoteAddress);
+      remember(this.probedAddresses, socket.localAddress);
+    });
     await once(server.listen({ port: this.#options.port, signal }), 'listening');
     // A connection that cannot be accepted is repeated by its balancer.
     server.on('error', () => {});
-  }
-
-  #noteAsker(address: string): void {
-    const [oldest = ''] = this.probeSources;
-    if (this.probeSources.size >= socketsMax) this.probeSources.delete(oldest);
-    this.probeSources.add(plainAddress(address));
   }
 
   async #respond(response: ServerResponse): Promise<void> {
@@ -148,4 +147,10 @@ export class HealthPort implements Balancer {
     await until(isDecided, { time, withinMs, signal });
     return this.#isSettledOn(503) ? undefined : ((await this.whyUndrainable()) ?? 'aborted');
   }
+}
+
+function remember(addresses: Set<string>, address: string | undefined): void {
+  const [oldest = ''] = addresses;
+  if (addresses.size >= socketsMax) addresses.delete(oldest);
+  if (address !== undefined) addresses.add(plainAddress(address));
 }

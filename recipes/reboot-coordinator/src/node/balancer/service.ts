@@ -11,7 +11,7 @@ import type {
   OnWait,
   Rotation,
 } from '../../agent/host.ts';
-import type { CheckContext } from '../host/checks.ts';
+import { type CheckContext, runCheck } from '../host/checks.ts';
 import { AgentCheck } from './agent-check.ts';
 import { type Balancer, realTime, type Time, type Work } from './balancer.ts';
 import {
@@ -25,6 +25,7 @@ import { Guesses, type Notes } from './guesses.ts';
 import { type DrainMethod, Haproxy, type HaproxyOptions } from './haproxy.ts';
 import { HealthPort, type HealthPortOptions } from './health-port.ts';
 import { type Network, resolveName, whyOnlyBalancer } from './only-balancer.ts';
+import { Reachability, type ReachabilityOptions } from './reachability.ts';
 import { hostOfPage, readPage } from './statistics-page.ts';
 
 export interface ServiceOptions {
@@ -45,7 +46,10 @@ export interface ServiceOptions {
   readonly dependencies?: Dependencies | undefined;
 }
 
-export interface Dependencies extends Network, Pick<HaproxyOptions, 'time' | 'connections'> {
+export interface Dependencies
+  extends Network,
+    Pick<HaproxyOptions, 'time' | 'connections'>,
+    Pick<ReachabilityOptions, 'accepts'> {
   readonly containerConnections: (from: readonly string[]) => Promise<readonly Connection[]>;
 }
 
@@ -54,6 +58,7 @@ type State =
   /** `endless`: the ids of the work that has outlasted the deadline. */
   | { readonly kind: 'drained'; readonly endless: ReadonlySet<string> };
 
+const connecting = { env: {}, timeoutMs: 5_000, signal: new AbortController().signal };
 const real: Dependencies = {
   time: realTime,
   read: readPage,
@@ -61,6 +66,8 @@ const real: Dependencies = {
   isListening,
   connections: connectionsTo,
   containerConnections,
+  accepts: async (host, port) =>
+    (await runCheck({ kind: 'tcp', text: host, host, port }, connecting)).isGreen,
   addresses: () =>
     Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address)),
 };
@@ -72,12 +79,14 @@ export class Service {
   readonly #options: ServiceOptions;
   readonly #dependencies: Dependencies;
   readonly #guesses: Guesses | undefined;
+  readonly #reachability: Reachability | undefined;
   #pages: { readonly urls: readonly string[]; readonly haproxy: Haproxy } | undefined;
   #name = '';
   #state: State;
 
   constructor(options: ServiceOptions) {
-    const { agentCheck, healthPort, isDrained, onChange, dependencies = real } = options;
+    const { agentCheck, healthPort, served, notes, isDrained, onChange } = options;
+    const { dependencies = real } = options;
     const { time } = dependencies;
     this.#options = options;
     this.#dependencies = dependencies;
@@ -86,9 +95,20 @@ export class Service {
     this.agentCheck =
       agentCheck && new AgentCheck({ ...agentCheck, isDrained, onBalancer, now: time.now });
     this.#guesses = this.#newGuesses(time);
+    const probed = (): Iterable<string> => this.healthPort?.probedAddresses ?? [];
+    this.#reachability =
+      healthPort &&
+      served &&
+      new Reachability({ ...dependencies, port: served.port, probed, notes });
     this.healthPort =
       healthPort &&
-      new HealthPort({ ...healthPort, isDrained: () => !this.isServing, onAsked: onChange, time });
+      new HealthPort({
+        ...healthPort,
+        checkService: () => firstFailure([healthPort.checkService(), this.#reachability?.check()]),
+        isDrained: () => !this.isServing,
+        onAsked: onChange,
+        time,
+      });
   }
 
   #newGuesses(time: Time): Guesses | undefined {
@@ -158,14 +178,14 @@ export class Service {
 
   async rotation(signal: AbortSignal, isDecisive: boolean): Promise<Rotation> {
     const all = await Promise.all(this.#balancers.map((one) => one.rotation(signal, isDecisive)));
-    return all.find(({ isGreen }) => !isGreen) ?? { isGreen: true };
+    const failure = all.find(({ isGreen }) => !isGreen);
+    if (failure === undefined && this.isServing) await this.#reachability?.forget();
+    return failure ?? { isGreen: true };
   }
 
-  async check(context: CheckContext): Promise<CheckResult> {
-    const all = await Promise.all(
-      this.#balancers.map((one) => one.check?.(context, !this.isServing)),
-    );
-    return all.find((one) => one?.isGreen === false) ?? { isGreen: true };
+  check(context: CheckContext): Promise<CheckResult> {
+    const checks = this.#balancers.map((one) => one.check?.(context, !this.isServing));
+    return firstFailure([...checks, this.#reachability?.check()]);
   }
 
   async obstacle(signal: AbortSignal): Promise<Obstacle | undefined> {
@@ -236,7 +256,8 @@ export class Service {
     // The drain before the reboot follows that before the installation, and must not wait for the same streams again.
     if (was.kind === 'drained' && (await this.#whyInUse(was.endless, signal)) === undefined)
       return done;
-    if (was.kind === 'serving') await this.#usedGuesses?.noteTraffic(signal);
+    if (was.kind === 'serving')
+      await Promise.all([this.#usedGuesses?.noteTraffic(signal), this.#reachability?.record()]);
     if (signal.aborted) return { isDone: false, why: 'aborted' };
     this.#enter({ kind: 'draining' });
     const why =
@@ -301,4 +322,10 @@ export class Service {
     const inContainers = await containerConnections(this.#probeSources);
     return [...(await connections([served.port])), ...inContainers];
   }
+}
+
+async function firstFailure(
+  checks: readonly (Promise<CheckResult> | undefined)[],
+): Promise<CheckResult> {
+  return (await Promise.all(checks)).find((one) => one?.isGreen === false) ?? { isGreen: true };
 }

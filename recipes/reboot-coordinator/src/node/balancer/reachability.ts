@@ -1,0 +1,69 @@
+/**
+ * The health port vouches for the service, but `--serves` usually tests it on loopback. An update
+ * may leave it listening only there, so the addresses that worked before a drain must work after it.
+ */
+import { formatAddress } from '@lockstep/client/internal';
+import type { CheckResult } from '../../agent/host.ts';
+import type { Notes } from './guesses.ts';
+
+export interface ReachabilityOptions {
+  /** The port of the service. */
+  readonly port: number;
+  /** Returns the addresses of this host at which health checks have arrived. */
+  readonly probed: () => Iterable<string>;
+  /** Returns the addresses of this host. A reboot may change them. */
+  readonly addresses: () => readonly string[];
+  readonly accepts: (host: string, port: number) => Promise<boolean>;
+  readonly notes: Notes;
+}
+
+export class Reachability {
+  readonly #options: ReachabilityOptions;
+  /** For a host without a state directory. */
+  readonly #recorded = new Set<string>();
+
+  constructor(options: ReachabilityOptions) {
+    this.#options = options;
+  }
+
+  /** Call this before draining a host that is serving. */
+  async record(): Promise<void> {
+    const { probed, accepts, port } = this.#options;
+    const recordOne = async (host: string): Promise<void> => {
+      if (await accepts(host, port)) await this.#keep(host, true);
+    };
+    await Promise.all([...probed()].map(recordOne));
+  }
+
+  /** Call this once the host is back in rotation, so that its owner can move the service later. */
+  async forget(): Promise<void> {
+    for (const host of this.#required()) await this.#keep(host, false);
+  }
+
+  async check(): Promise<CheckResult> {
+    const { accepts, port } = this.#options;
+    for (const host of this.#required()) {
+      if (await accepts(host, port)) continue;
+      const why = `the service no longer accepts connections at ${formatAddress({ host, port })}, where the load balancer reaches this host`;
+      return { isGreen: false, why };
+    }
+    return { isGreen: true };
+  }
+
+  #required(): string[] {
+    const { addresses, probed, notes } = this.#options;
+    return [...new Set([...addresses(), ...probed()])].filter(
+      (host) => this.#recorded.has(host) || notes.has(this.#noteOf(host)),
+    );
+  }
+
+  #keep(host: string, isRequired: boolean): Promise<void> {
+    if (isRequired) this.#recorded.add(host);
+    else this.#recorded.delete(host);
+    return this.#options.notes.keep(this.#noteOf(host), isRequired);
+  }
+
+  #noteOf(host: string): string {
+    return `reachable-${host}-${this.#options.port}`;
+  }
+}
