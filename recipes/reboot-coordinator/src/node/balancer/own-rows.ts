@@ -49,9 +49,12 @@ export function stateOfRow({ status, weight }: ServerRow): RowState {
   return /^(UP|no check)/.test(status) && weight > 0 ? 'serving' : 'held';
 }
 
-/** Returns whether someone has set the server to `maint` or `drain`. */
+/**
+ * Returns whether someone has set the server to `maint` or `drain`. HAProxy shows `DRAIN (agent)`
+ * for any server with an agent check, whoever drained it, and our agent only reports weights.
+ */
 export function isHeldByOperator({ status }: ServerRow): boolean {
-  return /^(MAINT|DRAIN)/.test(status) && !status.includes('(agent)');
+  return /^(MAINT|DRAIN)/.test(status);
 }
 
 /** Returns the other rows in the backends of these rows. */

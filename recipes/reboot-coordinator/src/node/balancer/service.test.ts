@@ -137,6 +137,8 @@ describe('a host behind a statistics page', () => {
       const { why } = await service.rotation(signal, true);
       assert.equal(why, text && `HAProxy at 10.0.0.1:8404 shows ${text}`);
       assert.equal((await service.check(context)).isGreen, expected !== 'red');
+      const { isHeld = false } = await service.rotation(signal, true);
+      assert.equal(isHeld, / in (MAINT|DRAIN)$/.test(text));
     });
   }
 
