@@ -12,6 +12,7 @@ export const worldNames = [
   'months',
   'updates',
   'liveness',
+  'backends',
   'disks',
   'slips',
   'gateway',

@@ -9,6 +9,7 @@ import {
 } from '../../recipes/locks/test/support/lock-contests.ts';
 import { contendInService } from '../../recipes/locks/test/support/lock-service.ts';
 import { badDays } from '../../recipes/reboot-coordinator/test/support/application/bad-days.ts';
+import { backends } from '../../recipes/reboot-coordinator/test/support/backends/backends.ts';
 import { storm } from '../../recipes/reboot-coordinator/test/support/fleet-storm.ts';
 import { months } from '../../recipes/reboot-coordinator/test/support/months/months.ts';
 import { liveness } from '../../recipes/reboot-coordinator/test/support/updates/liveness.ts';
@@ -79,6 +80,11 @@ export const worlds: Readonly<Record<WorldName, (seed: number) => Promise<WorldR
   },
   liveness: async (seed) => {
     const { violations, reached } = await liveness(seed, new Random(seed));
+    if (violations.length > 0) throw new Error(violations.join('\n'));
+    return reached;
+  },
+  backends: async (seed) => {
+    const { violations, reached } = await backends(seed, new Random(seed));
     if (violations.length > 0) throw new Error(violations.join('\n'));
     return reached;
   },
