@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { pause } from '@lockstep/client';
 import { hostLines, patchReport } from '@lockstep/reboot-coordinator/description';
+import { backends } from '../../recipes/reboot-coordinator/test/support/backends/backends.ts';
 import {
   nearEndOfDrain,
   reasonsOf,
@@ -348,15 +349,9 @@ await withVersions(releasesSince('085b682'), (released) => {
     test(`a canary's stop and the limit hold after a coordinator of the ${version.name} version has taken over`, async (t) => {
       const fleet = await startWithoutCoordinator(t);
       await fleet.group('web', { ...policy, canary: 'early' });
-      // Coordinators before 1.3 yield to this version. Later ones have its priority, so they must queue behind it.
-      const yields = !releasesSince('19bf1c8').includes(version.name);
-      if (yields) stand(fleet, version);
+      stand(fleet, version);
       await fleet.pass(5_000);
       const resign = stand(fleet, present);
-      if (!yields) {
-        await fleet.pass(5_000);
-        stand(fleet, version);
-      }
       const first = fleet.add('first', { group: 'early', ...slow });
       first.habits.installed = 'v2';
       await fleet.inState('first', 'done');
@@ -370,6 +365,19 @@ await withVersions(releasesSince('085b682'), (released) => {
       await fleet.pass(90_000);
       assert.equal(await coordinatorOf(fleet), version.name);
       await assertObeysStop(fleet);
+    });
+  }
+});
+
+await withVersions(releasesSince('19bf1c8'), (released) => {
+  for (const [coordinator, other] of released.flatMap(eitherWay)) {
+    test(`a backend keeps serving with mixed agents and a coordinator of the ${coordinator.name} version`, async () => {
+      const plan = {
+        topology: 'overlapping backends',
+        coordinator,
+        agents: [coordinator, other],
+      } as const;
+      assert.deepEqual((await backends(1, new Random(1), plan)).violations, []);
     });
   }
 });

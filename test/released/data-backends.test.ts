@@ -49,7 +49,11 @@ for (const release of releasesSince('19bf1c8')) {
         },
       };
       await runUntil({ id: 'other', group: 'web' }, habits, ({ hosts }) =>
-        hosts.some(({ id, grant }) => id === 'other' && /leaving/.test(grant?.wait?.what ?? '')),
+        hosts.some(
+          ({ id, whyNot = [] }) =>
+            id === 'other' &&
+            whyNot.some(({ kind, message }) => kind === 'backend' && /leaving/.test(message)),
+        ),
       );
       assert.deepEqual([isDrained, [...pages]], [false, [statsPage]]);
     });

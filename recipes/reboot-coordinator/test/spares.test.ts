@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { pause } from '@lockstep/client';
-import { delayText } from '../src/description/host.ts';
 import { startFleet } from './support/fleet.ts';
 
 /** Two hosts that are the servers of one backend. The balancer hears of a drain after `hearMs`, and its requests end after `drainMs`. */
@@ -38,6 +37,10 @@ async function startBackend(t, groups, { hearMs = 2_000, drainMs = 0 } = {}) {
   return { fleet, machines, backend };
 }
 
+async function returnedSlots(fleet) {
+  return (await fleet.history()).filter(({ kind }) => kind === 'given back');
+}
+
 for (const groups of [
   ['web', 'web'],
   ['web', 'early'],
@@ -49,19 +52,72 @@ for (const groups of [
     assert.equal(backend.fewest, 1);
   });
 
-test('a host shows whose drain it waits for, and does not begin its own in a pause', async (t) => {
+test('a host gets no slot while the only other server is draining, and says so', async (t) => {
   const { fleet, machines, backend } = await startBackend(t, ['web', 'web'], { hearMs: 120_000 });
   machines[0].habits.installed = 'v2';
   await fleet.inState('host-0', 'draining');
   machines[1].habits.installed = 'v2';
   await fleet.pass(40_000);
-  assert.match(delayText(await fleet.host('host-1')), /^it is waiting for host-0 to drain$/);
-  assert.equal(machines[1].said.at(-1), 'waiting up to 10 min for host-0 to drain');
-  await fleet.run(fleet.operator.pause({ group: 'web' }, 'a test'));
-  await fleet.pass(30_000);
-  assert.equal((await fleet.host('host-1')).grant, undefined);
+  const { state, whyNot, request } = await fleet.host('host-1');
+  const message = 'it must keep serving in backend web while host-0 may be down';
+  assert.deepEqual(
+    [state, whyNot, request.gaveBack, backend.drains],
+    ['waiting', [{ kind: 'backend', message }], undefined, ['host-0']],
+  );
+  await fleet.until(({ hosts }) => hosts.every(({ version }) => version === 'v2'));
+  assert.deepEqual(await returnedSlots(fleet), []);
+});
+
+test('the last server waits without a slot, even on request, and needs attention only after a while', async (t) => {
+  const { fleet, machines, backend } = await startBackend(t, ['web', 'early']);
+  backend.serving.delete(machines[1]);
+  await fleet.run(fleet.operator.now('host-0'));
+  const block = { kind: 'backend', message: 'no other server is in rotation in backend web' };
+  await fleet.pass(60_000);
+  assert.deepEqual((await fleet.host('host-0')).whyNot, [block]);
   await fleet.pass(300_000);
-  assert.deepEqual(backend.drains, ['host-0']);
+  assert.deepEqual((await fleet.host('host-0')).whyNot, [{ ...block, isLasting: true }]);
+  backend.serving.add(machines[1]);
+  await fleet.until(() => backend.drains.length > 0, 20_000);
+  // The operator's request names no backends, so its first slot is returned.
+  assert.equal((await returnedSlots(fleet)).length, 1);
+});
+
+test('a backend does not hold a host that is not serving in it', async (t) => {
+  const { fleet, machines, backend } = await startBackend(t, ['web', 'early']);
+  backend.serving.clear();
+  machines[0].habits.installed = 'v2';
+  await fleet.inState('host-0', 'done');
+});
+
+test('a host returns a slot that rests on a stale report once, and without a penalty', async (t) => {
+  const { fleet, machines, backend } = await startBackend(t, ['web', 'early']);
+  await fleet.run(fleet.operator.pause('fleet', 'a test'));
+  machines[0].habits.installed = 'v2';
+  await fleet.inState('host-0', 'waiting');
+  backend.serving.delete(machines[1]);
+  await fleet.run(fleet.operator.resume('fleet'));
+  await fleet.pass(60_000);
+  assert.deepEqual([(await returnedSlots(fleet)).length, backend.drains], [1, []]);
+  assert.equal((await fleet.host('host-0')).request.gaveBack, undefined);
+  backend.serving.add(machines[1]);
+  await fleet.until(() => backend.drains.length > 0, 20_000);
+});
+
+test('a large backend rewrites a waiting host only when its spares change by a quarter', async (t) => {
+  const fleet = await startFleet(t);
+  await fleet.group('web', { limit: { count: 1 } });
+  await fleet.run(fleet.operator.pause('fleet', 'a test'));
+  const web = { name: 'web', spares: 0, isUsed: true };
+  const machine = Object.assign(fleet.add('a', { group: 'web' }), { backends: async () => [web] });
+  machine.habits.installed = 'v2';
+  const stored = [];
+  for (const spares of [100, 90, 70, 1, Number.NaN]) {
+    web.spares = spares;
+    await fleet.pass(15_000);
+    stored.push((await fleet.host('a')).request.backends.shared[0].spares);
+  }
+  assert.deepEqual(stored, [100, 100, 70, 1, 0]);
 });
 
 test('a drained host serves again at once when the last other server fails', async (t) => {
@@ -79,7 +135,7 @@ test('a drained host serves again at once when the last other server fails', asy
   assert.deepEqual([host.running, backend.drains], ['v1', ['host-0']]);
   assert.match(
     (await fleet.host('host-0')).request.gaveBack,
-    /no other server is in rotation in .* web;/,
+    /no other server is in rotation in backend web$/,
   );
   backend.serving.add(other);
   await fleet.until(({ hosts }) => hosts.some(({ version }) => version === 'v2'), 3_600_000);

@@ -12,12 +12,12 @@ import { memberFaultOf } from '../store/member-health.ts';
 import { advance, isAtStepOf } from './advance.ts';
 import { Cancellation, notPermitted } from './cancellation.ts';
 import { type AgentContext, checksOf, factsOf, policyOf } from './context.ts';
-import { type GivingUp, giveUp } from './give-up.ts';
+import { type GivingUp, giveUp, yieldSlot } from './give-up.ts';
 import type { HookResult, OnWait } from './host.ts';
 import { pendingUpdates } from './installation.ts';
 import { orderOf, whyNotOrdered } from './order.ts';
 import { noteDoubt, obstacleFor } from './request-updates.ts';
-import { awaitEmptyBackend, awaitSpares, backendsOf, doubtText, findSpares } from './spares.ts';
+import { checkBeforeDrain, checkLastServer, watchLastServer } from './spares.ts';
 import { holdBackStopped, versionPermitted, wouldBootStopped } from './stopped.ts';
 
 /** Enough for the election of a coordinator, its conditions, and the answers of other hosts. */
@@ -42,11 +42,11 @@ export async function begin(own: Holder, context: AgentContext): Promise<void> {
     await record.nextChange(settings.checkEveryMs);
     return;
   }
-  const backends = await backendsOf(context, until);
   const services = await settings.host.services(until);
+  const { report, fault, shortage } = await checkBeforeDrain(own, context);
   if (until.aborted) return;
-  if ('fault' in backends)
-    return giveUp(own, { cause: 'fault', reason: doubtText(backends.fault) }, context);
+  if (fault !== undefined) return giveUp(own, { cause: 'fault', reason: fault }, context);
+  if (shortage !== undefined) return yieldSlot(own, shortage, report, context);
   if ('fault' in services) {
     const reason = `cannot determine which services are running: ${services.fault}`;
     return giveUp(own, { cause: 'fault', reason }, context);
@@ -58,9 +58,8 @@ export async function begin(own: Holder, context: AgentContext): Promise<void> {
   const order = isHeldUp ? undefined : given;
   // A service that the last update has killed must run after this one.
   const names = [...new Set([...services.names, ...(own.services ?? [])])];
-  const left = [...new Set(backends.flatMap(({ name, isUsed }) => (isUsed ? name : [])))];
   await advance(own, context, (host, at) =>
-    draining(order === undefined ? host : withoutPackages(host, order), grant, at, names, left),
+    draining(order === undefined ? host : withoutPackages(host, order), grant, at, names, report),
   );
 }
 
@@ -100,7 +99,7 @@ async function drainAndDecide(
   context: AgentContext,
 ): Promise<GivingUp | undefined> {
   const { until } = context;
-  const before = await ownObjection(own, context);
+  const before = (await ownObjection(own, context)) ?? (await whyNeededBeforeDrain(own, context));
   if (before !== undefined) return { cause: 'objection', reason: before };
   const result = await cancellation.during(drainBesideSpares(own, cancellation, context));
   if (until.aborted) return undefined;
@@ -108,21 +107,31 @@ async function drainAndDecide(
   if (!result.isDone) return { cause: 'fault', reason: `draining failed: ${result.why}` };
   const { whyNot: reason, suspects } = await decideAgain(own, context);
   if (reason !== undefined) return { cause: 'objection', reason, suspects };
-  const found = await findSpares(own, context, until);
-  return found.kind === 'spared' ? undefined : { cause: 'objection', reason: found.why };
+  const { fault, shortage = fault } = await checkLastServer(own, context, until);
+  return shortage === undefined ? undefined : { cause: 'objection', reason: shortage };
 }
 
-/** Drains the host if other servers stand in for it, and calls the drain off when the last of them fails. */
+async function whyNeededBeforeDrain(
+  own: Holder,
+  context: AgentContext,
+): Promise<string | undefined> {
+  const { slot, request } = own.phase;
+  // An agent of 1.3 waits for earlier slots in this phase, and may have been upgraded meanwhile.
+  const isInherited = slot.backends !== undefined && request.backends === undefined;
+  const inherited = isInherited ? await checkBeforeDrain(own, context) : {};
+  const { fault, shortage = fault } = await checkLastServer(own, context, context.until);
+  return inherited.shortage ?? shortage;
+}
+
+/** Drains the host, and cancels the drain if the last other server of a backend fails. */
 async function drainBesideSpares(
   own: Holder,
   cancellation: Cancellation,
   context: AgentContext,
 ): Promise<HookResult> {
   const onWait = showWait(own, context);
-  const why = await awaitSpares(own, context, onWait, cancellation.signal);
-  if (why !== undefined) return { isDone: false, why };
   const ended = new LinkedController(cancellation.signal);
-  const watching = awaitEmptyBackend(own, context, ended.signal).then((empty) => {
+  const watching = watchLastServer(own, context, ended.signal).then((empty) => {
     if (empty !== undefined) cancellation.abort(empty);
   });
   try {

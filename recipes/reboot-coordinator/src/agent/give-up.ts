@@ -3,10 +3,10 @@
 import { pause } from '@lockstep/client';
 import { durationText } from '../policy/duration-text.ts';
 import type { Holder } from '../policy/records/phases.ts';
-import type { Verdict } from '../policy/records/records.ts';
+import type { BackendReport, Order, Verdict } from '../policy/records/records.ts';
 import { policyDefaults } from '../policy/records/settings.ts';
 import { asked } from '../policy/steps/health.ts';
-import { failed, givenBack, verifying } from '../policy/steps/slots.ts';
+import { failed, givenBack, verifying, yielded } from '../policy/steps/slots.ts';
 import { advance } from './advance.ts';
 import { type AgentContext, newBootOf } from './context.ts';
 import { orderOf } from './order.ts';
@@ -28,7 +28,7 @@ export interface GivingUp {
 /** Undrains the host, and returns its slot. A host that is not back in service keeps the slot. */
 export async function giveUp(own: Holder, what: GivingUp, context: AgentContext): Promise<void> {
   const { cause, reason, suspects } = what;
-  const { settings, until, store, identity, retryPause } = context;
+  const { settings, until, identity, retryPause } = context;
   const { slot, request } = own.phase;
   const grant = slot.id;
   if (slot.installed !== undefined) {
@@ -54,13 +54,39 @@ export async function giveUp(own: Holder, what: GivingUp, context: AgentContext)
     return;
   }
   if (cause === 'fault') settings.onEvent(`retrying in ${durationText(pauseMs)}`);
-  // An order that seemed newer would start the next attempt at once.
-  const at = Math.max(store.clock.now(), (order?.at ?? 0) + 1);
+  const at = nowAfter(order, context);
   const back = { grant, at, reason, notBefore: at + pauseMs, isAsking: true, suspects };
   await advance(own, context, (host) => {
     const step = givenBack(host, back);
     return cause === 'fault' ? step : { ...step, ...asked(step.host, identity.session.leaseId) };
   });
+}
+
+/** Returns the slot of a host that has not started to drain, because a backend needs it. */
+export async function yieldSlot(
+  own: Holder,
+  reason: string,
+  backends: BackendReport | undefined,
+  context: AgentContext,
+): Promise<void> {
+  const { slot, request } = own.phase;
+  const grant = slot.id;
+  context.settings.onEvent(`returning the slot: ${reason}`);
+  // A coordinator that has ignored the report would grant the slot again immediately.
+  const wasIgnored = slot.backends === undefined && request.backends?.session === backends?.session;
+  const order = await orderOf(own.id, context);
+  const pauseMs = wasIgnored ? context.retryPause.next(order?.at) : 0;
+  const at = nowAfter(order, context);
+  await advance(own, context, (host) =>
+    pauseMs === 0
+      ? yielded(host, { grant, at, reason }, backends)
+      : givenBack(host, { grant, at, reason, notBefore: at + pauseMs, isAsking: true }),
+  );
+}
+
+/** An order that seemed newer would start the next attempt at once. */
+function nowAfter(order: Order | undefined, { store }: AgentContext): number {
+  return Math.max(store.clock.now(), (order?.at ?? 0) + 1);
 }
 
 /** Undrains the host. Returns why it is not back in service. */

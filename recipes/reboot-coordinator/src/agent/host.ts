@@ -135,7 +135,7 @@ export interface Backend {
    * Includes the load balancer's address, because two load balancers may use the same backend name.
    */
   readonly name: string;
-  /** How many other hosts are in rotation in this backend. */
+  /** How many other hosts are in rotation in this backend and could take over for this one. */
   readonly spares: number;
   /** Whether this host is in rotation in this backend. */
   readonly isUsed: boolean;
@@ -261,6 +261,14 @@ export interface Host {
    * method, only the limits apply.
    */
   backends?(pages: readonly string[], signal: AbortSignal): Promise<Backends>;
+  /**
+   * Returns one entry for each set of load balancers that this host is part of. `groups` lists each
+   * group's stats pages.
+   */
+  otherBalancers?(
+    groups: readonly (readonly string[])[],
+    signal: AbortSignal,
+  ): Promise<readonly Backend[]>;
   /**
    * Moves work off the host before a reboot.
    * @param calledOff aborts if the reboot is canceled, even after the drain has resolved. Stop
@@ -388,7 +396,15 @@ export class CompleteHost implements Host {
   }
 
   async backends(pages: readonly string[], signal: AbortSignal): Promise<Backends> {
-    return (await this.#host.backends?.(pages, signal)) ?? [];
+    const found = (await this.#host.backends?.(pages, signal)) ?? [];
+    return 'fault' in found ? found : storable(found);
+  }
+
+  async otherBalancers(
+    groups: readonly (readonly string[])[],
+    signal: AbortSignal,
+  ): Promise<readonly Backend[]> {
+    return storable((await this.#host.otherBalancers?.(groups, signal)) ?? []);
   }
 
   async drain(...given: Parameters<Host['drain']>): Promise<HookResult> {
@@ -423,6 +439,15 @@ export class CompleteHost implements Host {
   async isGoingDown(): Promise<boolean> {
     return (await this.#host.isGoingDown?.()) === true;
   }
+}
+
+/** An invalid value in the host's record would stop every reboot in the fleet. */
+function storable(backends: readonly Backend[]): Backend[] {
+  return backends.map(({ name, spares, isUsed }) => ({
+    name: String(name) || 'unnamed',
+    spares: Math.min(Math.max(Math.floor(spares) || 0, 0), Number.MAX_SAFE_INTEGER),
+    isUsed: Boolean(isUsed),
+  }));
 }
 
 function explained(result: CheckResult): CheckResult {

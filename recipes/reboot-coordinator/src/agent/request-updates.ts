@@ -16,6 +16,7 @@ import { pendingUpdates } from './installation.ts';
 import { orderIn, orderOf } from './order.ts';
 import { noteRetesting } from './retesting.ts';
 import { notePendingAgain, noteRollbacks } from './rollbacks.ts';
+import { readBackends } from './spares.ts';
 import { holdBackStopped, wouldBootStopped } from './stopped.ts';
 
 /** How long the first answer of the sources may take before the need counts as unknown. */
@@ -58,6 +59,7 @@ export class RequestUpdates {
     await notePendingAgain(found.packages ?? [], context);
     await hooks.beforeRequest(found.needed === 'yes');
     const isLast = found.needed === 'yes' && (await settings.host.isLast(until));
+    const { report, fault } = found.needed === 'yes' ? await readBackends(context, until) : {};
     const { outdated, skipped } = found.needed === 'no' ? found : {};
     // The host must never look patched in between: a new doubt is written before the request ends, and an old one ends last.
     if (outdated !== undefined)
@@ -66,7 +68,8 @@ export class RequestUpdates {
       if (isHolding(now.phase)) return undefined;
       const at = store.clock.now();
       if (found.needed === 'no') return withdrawn(now, at);
-      return retryPause.applyTo(now, requested(now, { ...found, isLast }, at));
+      const backends = fault === undefined ? report : requestOf(now.phase)?.backends;
+      return retryPause.applyTo(now, requested(now, { ...found, isLast, backends }, at));
     });
     if (outdated !== undefined) return hooks.report(`not patched: ${outdated}`);
     if (record.latest?.unknownNeed !== undefined) await noteDoubt(undefined, context);

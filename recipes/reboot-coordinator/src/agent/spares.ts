@@ -1,87 +1,60 @@
-/** The limits know nothing of backends, so a host with a slot may be the last server of one. */
+/** Reports the host's backends, and checks them again around the drain because reports grow stale. */
 import { DeniedError, pause } from '@lockstep/client';
 import type { Holder } from '../policy/records/phases.ts';
-import type { HostRecord } from '../policy/records/records.ts';
+import type { BackendReport } from '../policy/records/records.ts';
 import { decodePhase } from '../policy/records/stored-host.ts';
+import { type OtherHost, shortageOf } from '../policy/rules/backends.ts';
 import { type AgentContext, pagesOfGroups } from './context.ts';
-import type { Backend, Backends, OnWait } from './host.ts';
 
-const minuteMs = 60_000;
-/** As long as a drain waits for open requests by default. */
-const awaitMsMax = 10 * minuteMs;
-
-/** `unknown` and `empty` forbid the drain. A drain command may remove the host from its backends, so that none is shown. */
-type Finding =
-  | { readonly kind: 'unknown' | 'empty'; readonly why: string }
-  | { readonly kind: 'spared'; readonly backends: readonly Backend[] };
-
-export async function backendsOf(context: AgentContext, signal: AbortSignal): Promise<Backends> {
-  return context.settings.host.backends((await pagesOfGroups(context)).flat(), signal);
+interface Finding {
+  /** Undefined if the host shares no backend, or if that is unknown. */
+  readonly report?: BackendReport | undefined;
+  /** Why the backends are unknown. */
+  readonly fault?: string;
+  /** Why a backend cannot do without the host. */
+  readonly shortage?: string | undefined;
 }
 
-export function doubtText(fault: string): string {
-  return `cannot determine whether other servers can take over for this host: ${fault}`;
+export async function readBackends(context: AgentContext, signal: AbortSignal): Promise<Finding> {
+  const { settings, store, identity } = context;
+  const groups = await pagesOfGroups(context);
+  const at = store.clock.now();
+  const backends = await settings.host.backends(groups.flat(), signal);
+  if ('fault' in backends)
+    return {
+      fault: `cannot determine whether other servers can take over for this host: ${backends.fault}`,
+    };
+  const balancers = await settings.host.otherBalancers(groups, signal);
+  const shared = [...backends, ...balancers.map((one) => ({ ...one, isOfBalancers: true }))];
+  return shared.length === 0 ? {} : { report: { session: identity.session.leaseId, at, shared } };
 }
 
-/** Looks at the backends that the host has named in its slot. */
-export async function findSpares(
-  { phase }: Holder,
+/** Checks a host that has not started to drain. Coordinators before 1.4 grant slots regardless of backends. */
+export async function checkBeforeDrain(own: Holder, context: AgentContext): Promise<Finding> {
+  const first = await readBackends(context, context.until);
+  if (first.report === undefined) return first;
+  const earlier = await earlierSlots(own, context);
+  // After the records, so that the load balancer shows every drain that has ended since.
+  const found = await readBackends(context, context.until);
+  const { shared = [] } = found.report ?? {};
+  return { ...found, shortage: shortageOf({ group: own.group, shared }, earlier)?.why };
+}
+
+/** Checks the backends in which the host was serving when its drain started. */
+export async function checkLastServer(
+  { group, phase }: Holder,
   context: AgentContext,
   signal: AbortSignal,
 ): Promise<Finding> {
-  const { backends: left = [] } = phase.slot;
-  const backends = left.length === 0 ? [] : await backendsOf(context, signal);
-  if ('fault' in backends) return { kind: 'unknown', why: doubtText(backends.fault) };
-  const shown = backends.filter(({ name }) => left.includes(name));
-  const empty = shown.find(({ spares }) => spares === 0);
-  if (empty !== undefined) {
-    const advice =
-      'if this is its only server, add another or exclude the backend with "stats scope"';
-    return {
-      kind: 'empty',
-      why: `no other server is in rotation in backend ${empty.name}; ${advice}`,
-    };
-  }
-  return { kind: 'spared', backends: shown };
+  const { backends: left } = phase.slot;
+  if (left === undefined) return {};
+  const found = await readBackends(context, signal);
+  const shared = found.report?.shared.map((one) => ({ ...one, isUsed: left.includes(one.name) }));
+  return { ...found, shortage: shortageOf({ group, shared: shared ?? [] }, [])?.why };
 }
 
-/**
- * Waits while hosts with an earlier slot may yet take away all servers that could stand in.
- * Returns why the drain must not begin.
- */
-export async function awaitSpares(
-  own: Holder,
-  context: AgentContext,
-  onWait: OnWait,
-  signal: AbortSignal,
-): Promise<string | undefined> {
-  if (own.phase.slot.backends === undefined) return undefined;
-  const { clock } = context.store.client;
-  const giveUpAt = clock.now() + awaitMsMax;
-  let shown: string | undefined;
-  while (!signal.aborted) {
-    const earlier = await earlierDrains(own, context);
-    // After the records, so that the balancer shows each drain that has ended meanwhile.
-    const found = await findSpares(own, context, signal);
-    if (found.kind !== 'spared') return found.why;
-    const awaited = found.backends.flatMap(({ name, spares }) => {
-      const leaving = earlier.filter((other) => mayLeave(other, name, own));
-      return spares <= leaving.length ? leaving.map((host) => host.name ?? host.id) : [];
-    });
-    const what = awaited.length === 0 ? undefined : `${[...new Set(awaited)].join(', ')} to drain`;
-    const ms = Math.ceil((giveUpAt - clock.now()) / minuteMs) * minuteMs;
-    if (what !== undefined && ms <= 0)
-      return `waited too long for ${what}, which could leave a backend with no other server`;
-    if (what !== shown) await onWait(what === undefined ? undefined : { what, ms });
-    if (what === undefined) return undefined;
-    shown = what;
-    await pause(clock, context.settings.checkEveryMs, signal);
-  }
-  return 'aborted';
-}
-
-/** Resolves with the reason when a backend that the host leaves has no other server, or without one when the signal aborts. */
-export async function awaitEmptyBackend(
+/** Resolves with the reason when a backend loses its last other server, or without one when the signal aborts. */
+export async function watchLastServer(
   own: Holder,
   context: AgentContext,
   signal: AbortSignal,
@@ -89,26 +62,19 @@ export async function awaitEmptyBackend(
   while (own.phase.slot.backends !== undefined) {
     await pause(context.store.client.clock, context.settings.checkEveryMs, signal);
     if (signal.aborted) break;
-    // The drain goes on while the store or a page is away. The look before the reboot needs both.
-    const found = await findSpares(own, context, signal).catch(() => undefined);
-    if (found?.kind === 'empty') return found.why;
+    // The drain continues while the store or a page is unreachable. The check after it needs both.
+    const found = await checkLastServer(own, context, signal).catch(() => undefined);
+    if (found?.shortage !== undefined && !signal.aborted) return found.shortage;
   }
   return undefined;
 }
 
-/** A host names its backends when it begins to drain. Agents before 1.3 name none. */
-function mayLeave({ state, group, grant }: HostRecord, backend: string, own: Holder): boolean {
-  return grant?.backends?.includes(backend) ?? (state === 'granted' || group === own.group);
-}
-
-/** Returns the hosts that have an earlier slot, and whose drain has not ended. */
-async function earlierDrains(own: Holder, { store, until }: AgentContext): Promise<HostRecord[]> {
-  const earlier: HostRecord[] = [];
+async function earlierSlots(own: Holder, { store, until }: AgentContext): Promise<OtherHost[]> {
+  const earlier: OtherHost[] = [];
   try {
     for await (const record of store.hosts({ signal: until })) {
-      const { kind } = decodePhase(record);
-      if (kind !== 'granted' && kind !== 'draining') continue;
-      if (Number(record.grant?.id) < Number(own.phase.slot.id)) earlier.push(record);
+      if (Number(record.grant?.id) < Number(own.phase.slot.id))
+        earlier.push({ record, phase: decodePhase(record) });
     }
   } catch (error) {
     // The role of a single agent may read only its own record.

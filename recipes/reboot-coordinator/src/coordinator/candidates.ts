@@ -12,8 +12,8 @@ import {
 import { backoffMs } from '@lockstep/client/internal';
 import { Election } from '@lockstep/election';
 
-/** Added to each priority, so that a coordinator of 1.2 or earlier, which lacks rules, gives way. */
-export const versionPriority = 1;
+/** Added to each priority, so that a coordinator of 1.3 or earlier, which lacks rules, gives way. */
+export const versionPriority = 2;
 /** A process stands if fewer candidates have at least its priority. */
 const candidatesMax = 5;
 /** With more candidates, which agents before 1.1 cause, their records are not read. */

@@ -3,6 +3,7 @@ import type { Fleet } from '../policy/fleet.ts';
 import type { FleetHost } from '../policy/fleet-host.ts';
 import { type RegisteredHost, slotOf, stateOf } from '../policy/records/phases.ts';
 import { decodeHost } from '../policy/records/stored-host.ts';
+import { backendNamesOf } from '../policy/rules/backends.ts';
 import type { Circumstances } from '../policy/rules/circumstances.ts';
 import type { Granting } from '../policy/rules/decision.ts';
 import { callOffOf, verdictOn } from '../policy/rules/recheck.ts';
@@ -139,10 +140,12 @@ export class Decisions {
           ...this.#noNewStops(seen.revision),
         ],
         success: [
-          ...grants.flatMap(({ host: { record }, ...times }, index) => {
+          ...grants.flatMap(({ host, ...times }, index) => {
+            const { record } = host;
             const id = String(guard.grants + index + 1);
             const needsVerdict = record.via === 'agent' || undefined;
-            const step = granted(decodeHost(record), { id, at, ...times, needsVerdict });
+            const slot = { id, at, ...times, needsVerdict, backends: backendNamesOf(host) };
+            const step = granted(decodeHost(record), slot);
             return this.#store.operations(step, { by: 'coordinator' });
           }),
           ...[...groups].map((group) => op.put(keys.pace(group), pace)),

@@ -196,15 +196,16 @@ export class FleetMonitor<Machine extends ObservedMachine = ObservedMachine> {
       if (before?.state !== 'rebooting' && this.#paused.has(id))
         this.#violations.push(`${id} reboots although an operator has paused it`);
     }
-    this.#seeSlot(id, record);
+    this.#seeSlot(id, before, record);
   }
 
-  #seeSlot(id: string, record: HostRecord | undefined): void {
+  #seeSlot(id: string, before: HostRecord | undefined, record: HostRecord | undefined): void {
     const was = this.#held.get(id);
     const now = record?.grant?.id;
     if (was === now) return;
     if (was !== undefined) {
-      if (!isRelease(record)) {
+      const hasYielded = before?.state === 'granted' && record?.request?.backends !== undefined;
+      if (!isRelease(record) && !hasYielded) {
         this.#violations.push(`the slot ${was} of ${id} disappeared in state ${record?.state}`);
       }
       this.#checkReturn(was, record);

@@ -9,11 +9,10 @@ import type { Connection } from './connections.ts';
 import {
   isHeldByOperator,
   type OwnNames,
-  othersBeside,
   ownRows,
   rowName,
   rowText,
-  servingHosts,
+  sharingOf,
   stateOfRow,
 } from './own-rows.ts';
 import { portOfPage, type Reading, type ServerRow } from './statistics-page.ts';
@@ -29,7 +28,7 @@ export interface HaproxyOptions {
   readonly drainMethod: DrainMethod;
   /** Returns the addresses that ask the agent. */
   readonly probeSources: () => readonly string[];
-  /** Called when {@link Haproxy.whyUndrainable} has another answer. */
+  /** Called when {@link Haproxy.whyUndrainable} has another answer, or a backend gains or loses its last spare. */
   readonly onChange: () => void;
   readonly time: Time;
   readonly read: (page: string, signal: AbortSignal) => Promise<Reading>;
@@ -44,7 +43,7 @@ type View =
 interface OwnRow extends ServerRow {
   /** The host and port of its page. */
   readonly at: string;
-  /** Its backend under each name, unless the host shares none. The owner of such a host knows that a reboot interrupts it. */
+  /** Its backend under each name. Empty if the backend has no other host, so that nothing can protect it. */
   readonly shared: readonly Backend[];
 }
 
@@ -76,8 +75,10 @@ export class Haproxy implements Balancer {
   async rotation(signal: AbortSignal, isDecisive: boolean): Promise<Rotation> {
     const view = await (isDecisive ? this.#read(signal) : this.#recent(signal));
     if (view.kind !== 'seen') return { isGreen: false, why: view.why };
-    const result = unless(view.rows.filter((row) => stateOfRow(row) !== 'serving'));
-    return view.rows.some(isHeldByOperator) ? { ...result, isHeld: true } : result;
+    const shared = view.rows.filter((row) => row.shared.length > 0);
+    const rows = shared.length > 0 ? shared : view.rows;
+    const result = unless(rows.filter((row) => stateOfRow(row) !== 'serving'));
+    return rows.some(isHeldByOperator) ? { ...result, isHeld: true } : result;
   }
 
   /** A page that does not answer blames nothing. And a drain may work by failing the health check. */
@@ -94,26 +95,33 @@ export class Haproxy implements Balancer {
   #whyUndrainable(view: View): string | undefined {
     const { drainMethod } = this.#options;
     if (view.kind !== 'seen') return view.why;
-    if (drainMethod.by === 'nothing')
+    const rows = view.rows.filter((row) => this.#mustDrain(row));
+    if (drainMethod.by === 'nothing' && rows.length > 0)
       return 'the agent has no way to take this host out of rotation in HAProxy; start it with --serves';
     if (drainMethod.by !== 'agent-check') return undefined;
-    const deaf = view.rows.find(({ agent }) => agent === '');
+    const deaf = rows.find(({ agent }) => agent === '');
     if (deaf !== undefined) {
       const line = `agent-check agent-port ${drainMethod.port}`;
       return `HAProxy at ${deaf.at} has no agent check for ${rowName(deaf)}; add "${line}" to that server`;
     }
-    const cut = view.rows.find(({ agent }) => agentFailures.includes(agent));
+    const cut = rows.find(({ agent }) => agentFailures.includes(agent));
     return (
       cut &&
       `HAProxy at ${cut.at} cannot reach the agent (${cut.agent}); open port ${drainMethod.port}`
     );
   }
 
+  /** The only host of a backend is drained there only if HAProxy asks its agent anyway. */
+  #mustDrain({ shared, agent }: OwnRow): boolean {
+    const isAsked = agent !== '' && !agentFailures.includes(agent);
+    return shared.length > 0 || (isAsked && this.#options.drainMethod.by === 'agent-check');
+  }
+
   /** @param mustAnswer whether HAProxy is known to use the host, so that a page without an answer is a fault. */
   async backends(signal: AbortSignal, mustAnswer: boolean): Promise<Backends> {
     const view = await (mustAnswer ? this.#readPatiently(signal) : this.#read(signal));
     if (mustAnswer && view.kind === 'unreadable') return { fault: view.why };
-    return view.kind === 'seen' ? view.rows.flatMap(({ shared }) => shared) : [];
+    return backendsIn(view);
   }
 
   async awaitDrain(signal: AbortSignal, onWait: OnWait): Promise<string | undefined> {
@@ -121,7 +129,9 @@ export class Haproxy implements Balancer {
     this.#totals.clear();
     let view: View | undefined;
     const inUse = (): OwnRow[] =>
-      view?.kind === 'seen' ? view.rows.filter((row) => stateOfRow(row) === 'serving') : [];
+      view?.kind === 'seen'
+        ? view.rows.filter((row) => stateOfRow(row) === 'serving' && this.#mustDrain(row))
+        : [];
     const isDecided = async (): Promise<boolean> => {
       view = await this.#readPatiently(signal);
       return inUse().length === 0;
@@ -159,6 +169,7 @@ export class Haproxy implements Balancer {
         `requests to ${rowName(row)}`,
       );
       if (stateOfRow(row) !== 'serving') return open;
+      if (!this.#mustDrain(row)) return [];
       // A reload forgets the drain for a moment. This work never counts as endless.
       const what = `servers back in rotation in HAProxy (${rowName(row)})`;
       return [...open, { id: `${key} ${this.#options.time.now()}`, what }];
@@ -214,9 +225,19 @@ export class Haproxy implements Balancer {
     const rowsMax = Math.max(...readings.map((one) => (one.kind === 'read' ? one.rows.length : 0)));
     const was = this.#last?.view;
     this.#last = { view, freshUntil: time.now() + Math.min(rowsMax * freshMsPerRow, freshMsMax) };
-    if (was !== undefined && this.#whyUndrainable(was) !== this.#whyUndrainable(view)) onChange();
+    if (was !== undefined && this.#summaryOf(was) !== this.#summaryOf(view)) onChange();
     return view;
   }
+
+  #summaryOf(view: View): string {
+    const needing = backendsIn(view).filter(({ spares, isUsed }) => isUsed && spares === 0);
+    return [this.#whyUndrainable(view), ...needing.map(({ name }) => name)].join();
+  }
+}
+
+function backendsIn(view: View): Backend[] {
+  const all = view.kind === 'seen' ? view.rows.flatMap(({ shared }) => shared) : [];
+  return [...new Map(all.map((backend) => [backend.name, backend])).values()];
 }
 
 function viewOf(readings: readonly (Reading & { readonly page: string })[], own: OwnNames): View {
@@ -234,17 +255,14 @@ function viewOf(readings: readonly (Reading & { readonly page: string })[], own:
       return { kind: 'unlisted', why };
     }
     const at = new URL(reading.page).host;
-    const others = othersBeside(reading.rows, found);
     // Two groups may have different URLs for one HAProxy, and one URL may lead to several addresses.
     const address = formatAddress({ host: reading.from, port: portOfPage(reading.page) });
-    const places = others.length > 0 ? [...new Set([at, address])] : [];
+    const places = [...new Set([at, address])];
     for (const row of found) {
-      const [spares, isUsed] = [servingHosts(others, row.backend), stateOfRow(row) === 'serving'];
-      const shared = places.map((place) => ({
-        name: `${row.backend} at ${place}`,
-        spares,
-        isUsed,
-      }));
+      const sharing = sharingOf(row.backend, reading.rows, found);
+      const shared = sharing
+        ? places.map((place) => ({ name: `${row.backend} at ${place}`, ...sharing }))
+        : [];
       rows.push({ ...row, at, shared });
     }
     from.push(reading.from);

@@ -4,7 +4,7 @@ import { createServer } from 'node:net';
 import { test } from 'node:test';
 import { onLinux } from '../../../../../test/support/on-linux.ts';
 import { isListening } from './connections.ts';
-import { resolveName, whyOnlyBalancer } from './only-balancer.ts';
+import { otherBalancers, resolveName, whyOnlyBalancer } from './only-balancer.ts';
 
 const [own, other] = ['10.0.1.1', '10.0.1.2'];
 const page = (name) => `http://${name}:8404/`;
@@ -36,6 +36,28 @@ for (const [what, groups, servers, isOnly] of [
     };
     const why = await whyOnlyBalancer(groups, network, t.signal);
     assert.equal(/take the site down.*lockstep reboot now/.test(why), isOnly);
+  });
+}
+
+for (const [what, pages, answering, listens, expected] of [
+  ['both work', [own, other], [own, other], true, { spares: 1, isUsed: true }],
+  ['the other has stopped', [own, other], [own], true, { spares: 0, isUsed: true }],
+  ['its own has stopped', [own, other], [], false, { spares: 0, isUsed: false }],
+  ['its own page refuses it', [own, other], [other], true, { spares: 1, isUsed: true }],
+  ['both run on it', [own, '[fd00::1]'], [own], true, undefined],
+  ['neither runs on it', [other, '10.0.1.3'], [], true, undefined],
+]) {
+  test(`a host reports a pair of load balancers correctly if ${what}`, async (t) => {
+    const network = {
+      addresses: () => [own, 'fd00::1'],
+      resolve: async (name) => [name],
+      isListening: async () => listens,
+      read: async (url) => ({ kind: answering.map(page).includes(url) ? 'read' : 'unreadable' }),
+    };
+    const groups = [pages.map(page), pages.map(page).reverse()];
+    const name = `load balancers at ${own}:8404, ${other}:8404`;
+    const found = await otherBalancers(groups, network, t.signal);
+    assert.deepEqual(found, expected ? [{ name, ...expected }] : []);
   });
 }
 

@@ -1,5 +1,6 @@
-/** A host that runs the only HAProxy of a group takes the site down with it, whatever its own group is. */
+/** A host that runs the only working HAProxy of a group takes the site down with it, whatever its own group is. */
 import { lookup } from 'node:dns/promises';
+import type { Backend } from '../../agent/host.ts';
 import { isLoopback } from './connections.ts';
 import type { HaproxyOptions } from './haproxy.ts';
 import { hostOfPage, portOfPage } from './statistics-page.ts';
@@ -22,40 +23,80 @@ export async function resolveName(name: string): Promise<string[]> {
   return found.map(({ address }) => address);
 }
 
+function isOwnAddress(address: string, { addresses }: Network): boolean {
+  return isLoopback(address) || addresses().includes(address);
+}
+
+/** Decides by the address, because the page of another group may not answer this host. */
+async function runsHere(page: string, network: Network): Promise<boolean> {
+  const name = hostOfPage(page);
+  // With such a URL, each host has an HAProxy of its own.
+  if (name === 'localhost' || isLoopback(name)) return false;
+  const found = await network.resolve(name);
+  if (found.length > 0) return found.every((address) => isOwnAddress(address, network));
+  // The name may belong to another network, or have been deleted by mistake.
+  if (await network.isListening(portOfPage(page))) throw new Error(`cannot resolve ${name}`);
+  return false;
+}
+
+/** Treats the load balancers of each group like a backend, if this host runs some but not all of them. */
+export async function otherBalancers(
+  groups: readonly (readonly string[])[],
+  network: Network,
+  signal: AbortSignal,
+): Promise<Backend[]> {
+  const listens = (page: string): Promise<boolean> =>
+    network.isListening(portOfPage(page)).catch(() => true);
+  const found = new Map<string, Backend>();
+  for (const all of groups) {
+    const pages = all.filter((page) => URL.canParse(page));
+    const name = `load balancers at ${pages
+      .map((page) => new URL(page).host)
+      .sort()
+      .join(', ')}`;
+    if (pages.length < 2 || found.has(name)) continue;
+    const isHere = await Promise.all(
+      pages.map((page) => runsHere(page, network).catch(() => listens(page))),
+    );
+    if (!isHere.includes(true) || !isHere.includes(false)) continue;
+    // A page may refuse its own host.
+    const works = await Promise.all(
+      pages.map(
+        async (page, at) =>
+          (await network.read(page, signal)).kind === 'read' || (isHere[at] && listens(page)),
+      ),
+    );
+    const worksAt = (place: boolean): boolean => isHere.some((is, at) => is === place && works[at]);
+    // Two other pages may be on one host, so the load balancers reboot one at a time.
+    found.set(name, { name, spares: worksAt(false) ? 1 : 0, isUsed: worksAt(true) });
+  }
+  return [...found.values()];
+}
+
 /**
  * Returns why a reboot would take other servers off the network.
  * @param groups the statistics pages of each group.
  */
 export async function whyOnlyBalancer(
   groups: readonly (readonly string[])[],
-  { read, addresses, resolve, isListening }: Network,
+  network: Network,
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  const isHere = (address: string): boolean => isLoopback(address) || addresses().includes(address);
-  // By its address, because the page of another group may not answer this host.
-  const runsHere = async (page: string): Promise<boolean> => {
-    const name = hostOfPage(page);
-    // With such a URL, each host has an HAProxy of its own.
-    if (name === 'localhost' || isLoopback(name)) return false;
-    const found = await resolve(name);
-    if (found.length > 0) return found.every(isHere);
-    // The name may belong to another network, or have been deleted by mistake.
-    if (await isListening(portOfPage(page))) throw new Error(`cannot resolve ${name}`);
-    return false;
-  };
   for (const pages of groups) {
     const valid = pages.filter((page) => URL.canParse(page));
-    const places = await Promise.allSettled(valid.map(runsHere));
+    const places = await Promise.allSettled(valid.map((page) => runsHere(page, network)));
     if (places.some((place) => place.status === 'fulfilled' && !place.value)) continue;
     const doubt = places.find((place) => place.status === 'rejected');
     if (doubt !== undefined)
       return `it needs a reboot, but cannot determine whether it runs the only HAProxy: ${(doubt.reason as Error).message}; ${advice}`;
     for (const page of valid) {
-      const reading = await read(page, signal);
+      const reading = await network.read(page, signal);
       // A page may refuse its own host. Without `stats show-legends`, any server may be another host.
       if (
         reading.kind === 'unreadable' ||
-        reading.rows.some(({ address }) => address === undefined || !isHere(address.host))
+        reading.rows.some(
+          ({ address }) => address === undefined || !isOwnAddress(address.host, network),
+        )
       )
         return `it needs a reboot, which will take the site down because it runs the HAProxy at ${new URL(page).host}; ${advice}`;
     }

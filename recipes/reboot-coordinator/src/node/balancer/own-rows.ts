@@ -1,4 +1,5 @@
 /** Finds the rows of this host on a statistics page, and says what they mean. */
+import type { Backend } from '../../agent/host.ts';
 import { isLoopback } from './connections.ts';
 import type { ServerRow } from './statistics-page.ts';
 
@@ -57,19 +58,25 @@ export function isHeldByOperator({ status }: ServerRow): boolean {
   return /^(MAINT|DRAIN)/.test(status);
 }
 
-/** Returns the other rows in the backends of these rows. */
-export function othersBeside(rows: readonly ServerRow[], own: readonly ServerRow[]): ServerRow[] {
-  const backends = new Set(own.map(({ backend }) => backend));
-  return rows.filter((row) => backends.has(row.backend) && !own.includes(row));
-}
-
-/** Counts the hosts that serve in a backend. A host may have a row for each of its ports. */
-export function servingHosts(rows: readonly ServerRow[], backend: string): number {
+/** Returns who could take over for this host in a backend; undefined if it has no other host. */
+export function sharingOf(
+  backend: string,
+  rows: readonly ServerRow[],
+  own: readonly ServerRow[],
+): Omit<Backend, 'name'> | undefined {
+  const mine = own.filter((row) => row.backend === backend);
+  const others = rows.filter((row) => row.backend === backend && !mine.includes(row));
+  if (others.length === 0) return undefined;
+  const active = others.filter(({ isBackup }) => !isBackup);
+  // A backup is often just an apology page, so it only stands in for a single active host.
+  const isAmongActive = active.length > 0 && mine.some(({ isBackup }) => !isBackup);
   // `UP 2/3` still gets requests, but has failed its last check.
-  const serving = rows.filter(
-    (row) => row.backend === backend && stateOfRow(row) === 'serving' && !/^UP \d/.test(row.status),
+  const serving = (isAmongActive ? active : others).filter(
+    (row) => stateOfRow(row) === 'serving' && !/^UP \d/.test(row.status),
   );
-  return new Set(serving.map(({ address, name }) => address?.host ?? name)).size;
+  // A host may have a row for each of its ports.
+  const spares = new Set(serving.map(({ address, name }) => address?.host ?? name)).size;
+  return { spares, isUsed: mine.some((row) => stateOfRow(row) === 'serving') };
 }
 
 export function rowName({ backend, name }: ServerRow): string {

@@ -175,19 +175,22 @@ describe('a host behind a statistics page', () => {
   test('needs each of its backends to serve, and to ask the agent', async () => {
     const { world, service, row } = hostWithPage();
     const api = { ...row(), backend: 'api', address: { host: '10.0.1.1', port: 9000 } };
-    world.otherRows = [{ ...api, status: 'MAINT', agent: '' }];
+    const peer = { ...api, name: 'b', address: { host: '10.0.1.2', port: 9000 } };
+    world.otherRows = [{ ...api, status: 'MAINT', agent: '' }, peer];
     assert.match((await service.rotation(signal, true)).why, /shows api\/a in MAINT$/);
     assert.match((await service.obstacle(signal)).why, /has no agent check for api\/a/);
-    world.otherRows = [api];
+    world.otherRows = [api, peer];
     assert.match((await service.drain(signal, onWait)).why, /is still sending requests to api\/a$/);
   });
 
   test('is the last server of a backend, unless it has always been alone', async () => {
     const { world, service, row } = hostWithPage();
     const other = { ...row(), name: 'b', address: { host: '10.0.1.2', port: 8080 } };
-    const inAdmin = [row(), other].map((one) => ({ ...one, backend: 'admin' }));
     for (const rows of [
-      inAdmin,
+      [
+        { ...other, status: 'MAINT' },
+        { ...other, name: 'sorry', address: undefined, isBackup: true },
+      ],
       [{ ...other, status: 'DOWN' }],
       [{ ...other, status: 'UP 2/3' }],
     ]) {
@@ -197,6 +200,28 @@ describe('a host behind a statistics page', () => {
     world.otherRows = [];
     assert.deepEqual(await service.backends([], signal), []);
   });
+
+  test('counts a backup only beside a single active host', async () => {
+    const { world, service, row } = hostWithPage();
+    world.otherRows = [{ ...row(), name: 'b', address: undefined, isBackup: true }];
+    assert.deepEqual(await service.backends([], signal), [backend('web', 1)]);
+    world.otherRows.push({ ...row(), name: 'c', address: undefined });
+    assert.deepEqual(await service.backends([], signal), [backend('web', 1)]);
+    world.row = { isBackup: true };
+    assert.deepEqual(await service.backends([], signal), [backend('web', 2)]);
+  });
+
+  for (const change of [{ agent: '', requests: 1 }, { agent: 'L4CON' }, { status: 'MAINT' }]) {
+    test(`is not delayed by a backend that it has to itself, with ${JSON.stringify(change)}`, async () => {
+      const { world, service, row } = hostWithPage();
+      const admin = { ...row(), backend: 'admin', ...change };
+      world.otherRows = [admin, { ...row(), name: 'b', address: undefined }];
+      assert.deepEqual(await service.backends([], signal), [backend('web', 1)]);
+      assert.deepEqual(await service.rotation(signal, true), { isGreen: true });
+      assert.equal(await service.obstacle(signal), undefined);
+      assert.deepEqual([await service.drain(signal, onWait), world.time.ms], [done, 0]);
+    });
+  }
 
   test('counts the other hosts also while it is drained, by the URL and by the address that answers', async () => {
     const { world, service, row } = hostWith();

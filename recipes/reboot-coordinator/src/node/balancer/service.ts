@@ -24,7 +24,7 @@ import { awaitWork, type WorkWatch, whyInUse } from './drain.ts';
 import { Guesses, type Notes } from './guesses.ts';
 import { type DrainMethod, Haproxy, type HaproxyOptions } from './haproxy.ts';
 import { HealthPort, type HealthPortOptions } from './health-port.ts';
-import { type Network, resolveName, whyOnlyBalancer } from './only-balancer.ts';
+import { type Network, otherBalancers, resolveName, whyOnlyBalancer } from './only-balancer.ts';
 import { Reachability, type ReachabilityOptions } from './reachability.ts';
 import { hostOfPage, readPage } from './statistics-page.ts';
 
@@ -206,6 +206,10 @@ export class Service {
     signal: AbortSignal,
   ): Promise<string | undefined> {
     return whyOnlyBalancer(groups, this.#dependencies, signal);
+  }
+
+  otherBalancers(groups: readonly (readonly string[])[], signal: AbortSignal): Promise<Backend[]> {
+    return otherBalancers(groups, this.#dependencies, signal);
   }
 
   /**

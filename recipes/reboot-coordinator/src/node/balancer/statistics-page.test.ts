@@ -11,7 +11,7 @@ test('the servers are read by the names of the columns, also behind a quoted com
   const address = { host: 'fd00::1', port: 80 };
   assert.deepEqual(serversIn(csv), [
     {
-      ...{ backend: 'web', name: 'a', address, status: 'DOWN', weight: 1 },
+      ...{ backend: 'web', name: 'a', address, status: 'DOWN', weight: 1, isBackup: false },
       ...{ requests: 3, total: 0, connections: 2, check: 'L7STS', agent: '' },
     },
   ]);

@@ -15,6 +15,7 @@ export interface ServerRow {
   /** `UP`, `UP 1/3`, `no check`, `DOWN`, `NOLB`, `DRAIN (agent)`, `MAINT (resolution)` and so on. */
   readonly status: string;
   readonly weight: number;
+  readonly isBackup: boolean;
   /** The requests that are open or queued. */
   readonly requests: number;
   /** The requests since HAProxy has started. */
@@ -117,6 +118,7 @@ export function serversIn(csv: string): ServerRow[] {
         address: parseAddress(text('addr')),
         status: text('status'),
         weight: sum('weight'),
+        isBackup: sum('bck') > 0,
         requests: sum('scur', 'qcur'),
         total: sum('stot'),
         connections: sum('srv_icur') + Math.max(sum('used_conn_cur'), sum('scur')),

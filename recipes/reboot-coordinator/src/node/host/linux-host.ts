@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path';
 import { LinkedController, systemClock } from '@lockstep/client/internal';
 import {
   type Abilities,
+  type Backend,
   type Backends,
   type CheckResult,
   type HookFacts,
@@ -344,6 +345,13 @@ export class LinuxHost implements Host {
 
   async backends(pages: readonly string[], signal: AbortSignal): Promise<Backends> {
     return this.#options.dryRun === true ? [] : this.#service.backends(pages, signal);
+  }
+
+  async otherBalancers(
+    groups: readonly (readonly string[])[],
+    signal: AbortSignal,
+  ): Promise<readonly Backend[]> {
+    return this.#options.dryRun === true ? [] : this.#service.otherBalancers(groups, signal);
   }
 
   inRotation(signal: AbortSignal = never, isDecisive = true): Promise<Rotation> {

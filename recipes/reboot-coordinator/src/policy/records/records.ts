@@ -21,6 +21,25 @@ export const hostStates = [
 ] as const;
 export type HostState = (typeof hostStates)[number];
 
+/** A load balancer backend that a host shares with other hosts. */
+export interface SharedBackend {
+  readonly name: string;
+  /** How many other hosts could take over. */
+  readonly spares: number;
+  /** Whether the host is serving in it. */
+  readonly isUsed: boolean;
+  /** Set for the load balancers of a group. They cannot be drained, so they serve until they reboot. */
+  readonly isOfBalancers?: boolean | undefined;
+}
+
+/** What an agent has read from the load balancers. */
+export interface BackendReport {
+  /** The report is only valid in this session, because older agents keep it without updating it. */
+  readonly session: string;
+  readonly at: number;
+  readonly shared: readonly SharedBackend[];
+}
+
 export interface RebootRequest {
   readonly at: number;
   /**
@@ -41,6 +60,8 @@ export interface RebootRequest {
    * known afterward.
    */
   readonly packages?: readonly string[] | undefined;
+  /** Set if the host shares a backend. Added in 1.4. */
+  readonly backends?: BackendReport | undefined;
   /** Whether the host must wait until no other host in its group holds or is waiting for a slot. */
   readonly isLast?: boolean | undefined;
   /**
@@ -107,7 +128,10 @@ export interface Grant {
   readonly verdict?: Verdict | undefined;
   /** The services that were running before the drain and must be running after the reboot. */
   readonly services?: readonly string[] | undefined;
-  /** The load balancer backends in which other hosts must take over for this one. */
+  /**
+   * The load balancer backends in which other hosts must take over for this one. Coordinators before
+   * 1.4 leave it unset until the agent starts the drain.
+   */
   readonly backends?: readonly string[] | undefined;
   /** The packages that the host has started installing under this slot. */
   readonly installed?: readonly string[] | undefined;

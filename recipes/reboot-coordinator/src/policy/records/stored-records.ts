@@ -35,6 +35,7 @@ import {
   type PassesRecord,
   type RebootRequest,
   type RefusedMachine,
+  type SharedBackend,
   type Stop,
   type Undelivered,
   type UnmetCondition,
@@ -45,6 +46,13 @@ import {
 const labels: Field<Labels> = (value): value is Labels =>
   isObject(value) && Object.values(value).every(text);
 
+const sharedBackend: FieldsOf<SharedBackend> = {
+  name: text,
+  spares: count,
+  isUsed: flag,
+  isOfBalancers: optional(flag),
+};
+
 const rebootRequest: FieldsOf<RebootRequest> = {
   at: time,
   place: optional(count),
@@ -53,6 +61,7 @@ const rebootRequest: FieldsOf<RebootRequest> = {
   target: optional(text),
   targetFault: optional(text),
   packages: optional(texts),
+  backends: optional(record({ session: text, at: time, shared: listOf(record(sharedBackend)) })),
   isLast: optional(flag),
   isAsking: flag,
   notBefore: optional(time),

@@ -15,6 +15,7 @@ export type BlockKind =
   | 'full'
   | 'zone_full'
   | 'fleet_full'
+  | 'backend'
   | 'members'
   | 'quarantined'
   | 'version_blocked'

@@ -6,6 +6,7 @@ import { policyDefaults } from '../records/settings.ts';
 import { decodeHost } from '../records/stored-host.ts';
 import { granted } from '../steps/slots.ts';
 import type { Ignored } from '../usage.ts';
+import { backendNamesOf } from './backends.ts';
 import { type Block, isOfWindows, noCoordinator } from './block.ts';
 import type { Circumstances } from './circumstances.ts';
 import { budgetInDoubt, budgetsOf, doubtText, ignoredBy } from './limit-blocks.ts';
@@ -187,7 +188,7 @@ function takeSlot(
   const paces = { fleet: fleet.pace, group: group.pace };
   const { record } = host;
   const id = String(fleet.guard.grants + 1);
-  const slot = { id, at: now, startBy: now };
+  const slot = { id, at: now, startBy: now, backends: backendNamesOf(host) };
   const holding = { ...host, phase: granted(decodeHost(record), slot).host.phase };
   count(was, 'busy');
   group.queue(zone ?? '').delete(one);

@@ -3,6 +3,7 @@
  */
 
 import { ignoresWindows } from '../fleet-host.ts';
+import { lastServer } from './backends.ts';
 import { type Block, isOfWindows } from './block.ts';
 import { canaryBlock } from './canary.ts';
 import type { FleetCase, GroupCase, HostCase, OwnCase, ZoneCase } from './cases.ts';
@@ -61,6 +62,7 @@ const rules: {
   ],
   neighbours: [
     { stages: both, find: host.storeMember },
+    { stages: both, find: lastServer },
     { stages: both, find: canaryBlock },
     { stages: grant, find: host.lastOfGroup },
   ],

@@ -5,15 +5,16 @@ import {
   type Phase,
   type RegisteredHost,
   type Request,
+  requestOf,
   type Slot,
 } from '../records/phases.ts';
-import type { Failure } from '../records/records.ts';
+import type { BackendReport, Failure } from '../records/records.ts';
 import { policyDefaults } from '../records/settings.ts';
 import type { Step } from './step.ts';
 
 export type Wish = Pick<
   Request,
-  'reason' | 'origin' | 'target' | 'targetFault' | 'packages' | 'isLast'
+  'reason' | 'origin' | 'target' | 'targetFault' | 'packages' | 'isLast' | 'backends'
 >;
 
 /** Requests a reboot. A repeated request keeps the host's place in the queue. Returns undefined if nothing changes. */
@@ -29,6 +30,7 @@ export function requested(host: RegisteredHost, wish: Wish, at: number): Step | 
     targetFault: wish.targetFault || undefined,
     packages: wish.packages,
     isLast: wish.isLast || undefined,
+    backends: latestReport(requestOf(phase)?.backends, wish.backends),
   };
   const loop = loopOf(host, request);
   if (phase.kind !== 'waiting') {
@@ -36,11 +38,37 @@ export function requested(host: RegisteredHost, wish: Wish, at: number): Step | 
     return { host: { ...host, loop, phase: { kind: 'waiting', since: at, request: first } } };
   }
   const was = phase.request;
-  const fields = ['reason', 'origin', 'target', 'targetFault', 'isLast', 'isAsking'] as const;
+  const fields = [
+    'reason',
+    'origin',
+    'target',
+    'targetFault',
+    'isLast',
+    'isAsking',
+    'backends',
+  ] as const;
   const isSame = fields.every((name) => was[name] === request[name]);
   if (isSame && String(was.packages) === String(request.packages)) return undefined;
   const again = { ...was, ...request, at: was.at };
   return { host: { ...host, loop, phase: { ...phase, request: again } } };
+}
+
+/**
+ * Keeps the stored report while its counts are within a quarter of the new ones. Otherwise every
+ * reboot in a large backend would rewrite the record of every waiting host.
+ */
+function latestReport(
+  stored: BackendReport | undefined,
+  fresh: BackendReport | undefined,
+): BackendReport | undefined {
+  if (stored === undefined || stored.session !== fresh?.session) return fresh;
+  const isClose = stored.shared.every(({ name, isUsed, spares }, at) => {
+    const now = fresh.shared[at];
+    return (
+      now?.name === name && now.isUsed === isUsed && Math.abs(now.spares - spares) <= spares / 4
+    );
+  });
+  return isClose && stored.shared.length === fresh.shared.length ? stored : fresh;
 }
 
 /**

@@ -19,7 +19,7 @@ import {
   type SlotStep,
   stateOf,
 } from '../records/phases.ts';
-import type { Grant, Verdict } from '../records/records.ts';
+import type { BackendReport, Grant, Verdict } from '../records/records.ts';
 import { policyDefaults } from '../records/settings.ts';
 import { blame, type EventContext } from './blame.ts';
 import { type NewBoot, withCanaryPeriod, withUntested } from './canary-period.ts';
@@ -65,22 +65,35 @@ export function givenBack(host: RegisteredHost, back: ReturnedSlot): Step {
   return { host: { ...host, phase }, kind: 'given back', reason, releases: slot };
 }
 
+/** Returns an unused slot because a backend needs the host. This is not a failed attempt. */
+export function yielded(
+  host: RegisteredHost,
+  { grant, at, reason }: Pick<ReturnedSlot, 'grant' | 'at' | 'reason'>,
+  backends: BackendReport | undefined,
+): Step {
+  const { slot, request } = held(host, grant, ['granted']);
+  const phase = { kind: 'waiting', since: at, request: { ...request, backends } } as const;
+  return { host: { ...host, phase }, kind: 'given back', reason, releases: slot };
+}
+
 /** See {@link Grant.services} and {@link Grant.backends}. */
 export function draining(
   host: RegisteredHost,
   grant: string,
   at: number,
   services: readonly string[] = [],
-  backends: readonly string[] = [],
+  backends?: BackendReport,
 ): Step {
   const phase = held(host, grant, ['granted']);
   if (at > phase.slot.startBy) throw new PolicyError('the deadline to start draining has passed');
+  const used = backends?.shared.flatMap(({ name, isUsed }) => (isUsed ? name : [])) ?? [];
   const slot = {
     ...phase.slot,
     ...(services.length > 0 && { services }),
-    ...(backends.length > 0 && { backends }),
+    backends: used.length > 0 ? used : undefined,
   };
-  const next = moved({ ...phase, slot }, { kind: 'draining', wait: undefined }, at);
+  const request = { ...phase.request, backends };
+  const next = moved({ ...phase, slot, request }, { kind: 'draining', wait: undefined }, at);
   return { host: { ...host, phase: next }, kind: 'draining' };
 }
 

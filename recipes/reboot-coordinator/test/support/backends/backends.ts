@@ -69,7 +69,7 @@ class Story {
   async run(): Promise<void> {
     const { fleet } = this.#site;
     this.#release('v2');
-    await this.#expectEverywhere('v2');
+    await this.#expectEverywhere('v2', true);
     if (this.judge.violations.length > 0) return;
     const isEarly = this.#chance.oneIn(2);
     if (!isEarly) this.#release('v3');
@@ -81,7 +81,7 @@ class Story {
     }
     await fleet.pass(4 * minuteMs);
     repair();
-    await this.#expectEverywhere('v3');
+    await this.#expectEverywhere('v3', false);
   }
 
   #release(version: string): void {
@@ -116,17 +116,22 @@ class Story {
     };
   }
 
-  async #expectEverywhere(version: string): Promise<void> {
+  /** @param isCalm whether nothing goes wrong meanwhile. */
+  async #expectEverywhere(version: string, isCalm: boolean): Promise<void> {
     const { fleet, members, balancers } = this.#site;
     const [only] = balancers.size === 1 ? members.filter((host) => balancers.has(host)) : [];
     const lacking = () => members.filter(({ machine }) => machine?.running !== version);
     const records = () => [...fleet.monitor.recorded.hosts.values()];
+    const hasSteadyPages = !members.some((host) => balancers.has(host));
     const end = fleet.cluster.now + rolloutMsMax;
     this.judge.ordered.clear();
     while (lacking().length > 0 || records().some(({ grant }) => grant !== undefined)) {
       if (fleet.cluster.now > end)
         return this.judge.breaks('finishes', brief(await fleet.status()));
       await fleet.pass(10_000);
+      const reason = records().find(({ request }) => request?.gaveBack)?.request?.gaveBack;
+      if (reason !== undefined && isCalm && hasSteadyPages && !fleet.isMixed)
+        return this.judge.breaks('ordinary', reason);
       const isOnlyLeft = only !== undefined && lacking().length === 1 && lacking()[0] === only;
       if (isOnlyLeft && !this.judge.ordered.has(only)) {
         this.judge.ordered.add(only);

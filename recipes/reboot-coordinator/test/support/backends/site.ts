@@ -108,6 +108,7 @@ export class Site {
       setBalancers: (pages, name) => service.setPages(pages, name),
       backends: (pages, signal) => service.backends(pages, signal),
       whyOnlyBalancer: (groups, signal) => service.whyOnlyBalancer(groups, signal),
+      otherBalancers: (groups, signal) => service.otherBalancers(groups, signal),
       inRotation: (signal, isDecisive) => service.rotation(signal, isDecisive),
       obstacle: (signal) => service.obstacle(signal),
       check: async (_, signal) =>

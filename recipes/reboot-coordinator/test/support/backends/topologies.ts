@@ -51,6 +51,26 @@ export const topologies = {
     balancers: ['lb1'],
     unaware: ['lb'],
   }),
+  'an apology page': () => ({
+    groups: { early: ['e1'], web: ['w1'] },
+    backends: { web: ['e1', 'w1', 'sorry backup no-agent-check'] },
+  }),
+  'an admin backend on one host': (chance) => ({
+    groups: { web: ['w1', 'w2'] },
+    backends: {
+      web: ['w1', 'w2'],
+      admin: [chance.pick(['w2:9000', 'w2:9000 no-agent-check'])],
+    },
+  }),
+  'a pair of load balancers': (chance) => ({
+    ...chance.pick([
+      { groups: { web: ['w1', 'w2'], lb: ['lb1', 'lb2'] } },
+      { groups: { web: ['w1', 'w2'], lb: ['lb1'], spare: ['lb2'] } },
+    ]),
+    backends: { web: ['w1', 'w2'] },
+    balancers: ['lb1', 'lb2'],
+    unaware: ['lb', 'spare'],
+  }),
 } satisfies Record<string, (chance: Chance) => Topology>;
 
 export type TopologyName = keyof typeof topologies;

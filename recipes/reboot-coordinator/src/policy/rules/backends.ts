@@ -1,0 +1,97 @@
+/** Keeps one host serving in each load balancer backend. The coordinator and the agents share this rule. */
+
+import type { FleetHost } from '../fleet-host.ts';
+import { isHolding, type Phase, requestOf, slotOf } from '../records/phases.ts';
+import type { BackendReport, HostRecord, SharedBackend } from '../records/records.ts';
+import { type Block, lasting } from './block.ts';
+import type { HostCase } from './cases.ts';
+import { fullGroup, ignoredBy } from './limit-blocks.ts';
+
+export interface OtherHost {
+  readonly record: Pick<HostRecord, 'id' | 'name' | 'group'>;
+  readonly phase: Phase;
+}
+
+/** A backend that cannot do without a host. */
+export interface Shortage {
+  readonly backend: SharedBackend;
+  readonly why: string;
+}
+
+interface Claimant {
+  readonly group: string;
+  readonly shared: readonly SharedBackend[];
+  /** When the backends were read, unless that was after the records of the other hosts. */
+  readonly readAt?: number | undefined;
+}
+
+/** A deploy often keeps the other servers out of rotation for this long. */
+const ordinaryMs = 5 * 60_000;
+
+/** @param ahead the hosts whose slots come first. */
+export function shortageOf(own: Claimant, ahead: readonly OtherHost[]): Shortage | undefined {
+  for (const backend of own.shared.filter(({ isUsed }) => isUsed)) {
+    const leaving = ahead.filter((other) => mayLeave(other, backend, own));
+    if (backend.spares <= leaving.length) return { backend, why: shortageText(backend, leaving) };
+  }
+  return undefined;
+}
+
+/** Returns whether a host that is going down may still be counted among the spares. */
+function mayLeave({ record, phase }: OtherHost, backend: SharedBackend, own: Claimant): boolean {
+  if (!isHolding(phase)) return false;
+  const isNamed = phase.slot.backends?.includes(backend.name);
+  // Agents of 1.3 name their backends only when they start to drain, and older ones never do.
+  if (phase.kind === 'granted') return isNamed ?? true;
+  if (phase.kind === 'draining') return isNamed ?? record.group === own.group;
+  const hasLeftSince = phase.slot.at >= (own.readAt ?? Infinity) && !('failure' in phase);
+  return isNamed === true && (backend.isOfBalancers === true || hasLeftSince);
+}
+
+function shortageText(
+  { name, spares, isOfBalancers }: SharedBackend,
+  leaving: readonly OtherHost[],
+): string {
+  if (spares > 0) {
+    const [{ record } = { record: undefined }] = leaving;
+    const who = leaving.length === 1 ? (record?.name ?? record?.id) : `${leaving.length} hosts`;
+    return `it must keep serving ${isOfBalancers ? 'as one of the' : 'in backend'} ${name} while ${who} may be down`;
+  }
+  return isOfBalancers
+    ? `no other of the ${name} responds; start the other HAProxy and let this host read its stats page`
+    : `no other server is in rotation in backend ${name}`;
+}
+
+function reportOf({ phase, alive }: FleetHost): BackendReport | undefined {
+  const report = requestOf(phase)?.backends;
+  return report?.session === alive?.session ? report : undefined;
+}
+
+/** Returns the value for `Grant.backends`. */
+export function backendNamesOf(host: FleetHost): string[] | undefined {
+  return reportOf(host)?.shared.map(({ name }) => name);
+}
+
+export function lastServer(what: HostCase): Block | undefined {
+  const { fleet, host, now } = what;
+  const report = reportOf(host);
+  if (report === undefined) return undefined;
+  const own = { group: host.record.group, shared: report.shared };
+  const { holders } = fleet;
+  const slot = slotOf(host.phase);
+  if (slot !== undefined) {
+    const earlier = holders.filter(({ phase }) => Number(slotOf(phase)?.id) < Number(slot.id));
+    const found = shortageOf(own, earlier);
+    return found && { kind: 'backend', message: found.why };
+  }
+  // The limit is reason enough, and usually names the same host.
+  if (fullGroup({ ...what, ignored: ignoredBy(host) }) !== undefined) return undefined;
+  const found = shortageOf({ ...own, readAt: report.at }, holders);
+  if (found === undefined) return undefined;
+  const { backend, why } = found;
+  const isComingBack = holders.some(
+    ({ phase }) => !('failure' in phase) && slotOf(phase)?.backends?.includes(backend.name),
+  );
+  const isLasting = backend.spares === 0 && !isComingBack && now >= report.at + ordinaryMs;
+  return isLasting ? lasting('backend', why) : { kind: 'backend', message: why };
+}
