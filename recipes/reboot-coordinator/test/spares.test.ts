@@ -159,6 +159,26 @@ for (const [when, drains] of [
     );
   });
 
+test('a waiting host names an unreachable stats page once, and waits even on request', async (t) => {
+  const { fleet, machines } = await startBackend(t, ['web', 'web']);
+  const [host] = machines;
+  await fleet.run(fleet.operator.pause('fleet', 'a test'));
+  host.habits.installed = 'v2';
+  await fleet.inState('host-0', 'waiting');
+  const why = 'cannot read the page';
+  host.habits.obstacle = { cause: 'no-balancer', why };
+  Object.assign(host, { inRotation: async () => ({ isGreen: false, why }) });
+  await fleet.pass(30_000);
+  await fleet.run(fleet.operator.resume('fleet'));
+  const kinds = async () =>
+    (await fleet.host('host-0')).whyNot.flatMap(({ kind, message }) =>
+      message === why ? kind : [],
+    );
+  assert.deepEqual(await kinds(), ['red']);
+  await fleet.run(fleet.operator.now('host-0'));
+  assert.deepEqual(await kinds(), ['later']);
+});
+
 test('the host of the only balancer installs updates, and reboots only on an order', async (t) => {
   const fleet = await startFleet(t, { members: 1 });
   await fleet.group('web', { limit: { count: 1 } });

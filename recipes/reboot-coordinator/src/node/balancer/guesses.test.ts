@@ -11,7 +11,7 @@ function hostWith(hearsAt: Record<string, number>, { isDrained = false, notes = 
   const time = virtualTime();
   const world = { time, hearsAt, connections: [], notes: new Set<string>(notes) };
   const check = {
-    ownAddresses: ['127.0.0.1', '::1'],
+    ownAddresses: ['0.0.0.0', '127.0.0.1', '::1', '::'],
     get balancers() {
       return Object.keys(world.hearsAt);
     },
@@ -96,7 +96,7 @@ test('the same holds after an installation', async () => {
   assert.match(await guesses.awaitReturn(signal), /HAProxy marks this server as down/);
 });
 
-test('the port is checked at each address by which a balancer knows the host', async () => {
+test('the port is checked at each address by which a balancer knows the host, except loopback', async () => {
   const { why } = await hostWith({}).guesses.check({ env: {}, timeoutMs: 5_000, signal });
-  assert.match(why, /^tcp:127\.0\.0\.1:1: .*; tcp:\[::1\]:1: /);
+  assert.match(why, /^tcp:0\.0\.0\.0:1: [^;]*; tcp:\[::\]:1: [^;]*$/);
 });

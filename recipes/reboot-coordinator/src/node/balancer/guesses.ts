@@ -9,7 +9,7 @@ import { durationText } from '../../policy/duration-text.ts';
 import { type CheckContext, parseCheck, runChecks } from '../host/checks.ts';
 import { type AgentCheck, askedWithinMs } from './agent-check.ts';
 import { type Balancer, type Time, until } from './balancer.ts';
-import type { Connection } from './connections.ts';
+import { type Connection, isLoopback } from './connections.ts';
 
 /** Facts that outlast the agent and the boot. */
 export interface Notes {
@@ -71,7 +71,9 @@ export class Guesses implements Balancer {
   /** The service may listen on loopback alone, and not at the addresses by which balancers know this host. */
   check(context: CheckContext): Promise<CheckResult> {
     const { check, port } = this.#options;
-    const texts = check.ownAddresses.map((host) => `tcp:${formatAddress({ host, port })}`);
+    // A probe over loopback may use an address family that the service does not.
+    const remote = check.ownAddresses.filter((host) => !isLoopback(host));
+    const texts = remote.map((host) => `tcp:${formatAddress({ host, port })}`);
     return runChecks(texts.map(parseCheck), context);
   }
 

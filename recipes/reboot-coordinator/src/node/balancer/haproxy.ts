@@ -5,7 +5,7 @@ import { shownPage } from '../../policy/records/settings.ts';
 import type { CheckContext } from '../host/checks.ts';
 import { namesText } from '../host/sentence.ts';
 import { type Balancer, type Time, until, type Work } from './balancer.ts';
-import type { Connection } from './connections.ts';
+import { type Connection, isLoopback } from './connections.ts';
 import {
   isHeldByOperator,
   type OwnNames,
@@ -246,11 +246,7 @@ function viewOf(readings: readonly (Reading & { readonly page: string })[], own:
     if (reading.kind === 'unreadable') return { kind: 'unreadable', why: reading.why };
     const found = ownRows(reading.rows, reading.from, own);
     if (found.length === 0) {
-      const hasAddresses = reading.rows.some(({ address }) => address !== undefined);
-      const advice =
-        hasAddresses || reading.rows.length === 0
-          ? 'add it to the HAProxy configuration'
-          : 'add "stats show-legends" to the HAProxy configuration';
+      const advice = adviceFor(reading, own);
       const why = `${shownPage(reading.page)} lists no server matching the address or name of ${own.name}; ${advice}`;
       return { kind: 'unlisted', why };
     }
@@ -268,6 +264,14 @@ function viewOf(readings: readonly (Reading & { readonly page: string })[], own:
     from.push(reading.from);
   }
   return { kind: 'seen', rows, from };
+}
+
+function adviceFor({ rows, from }: Reading & { kind: 'read' }, own: OwnNames): string {
+  if (own.served === undefined && own.addresses.includes(from) && !isLoopback(from))
+    return 'this host runs that HAProxy, so move it to a group without --balancer';
+  return rows.length === 0 || rows.some(({ address }) => address !== undefined)
+    ? 'add it to the HAProxy configuration'
+    : 'add "stats show-legends" to the HAProxy configuration';
 }
 
 function unless(bad: readonly OwnRow[]): CheckResult {

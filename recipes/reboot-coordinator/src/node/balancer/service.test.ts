@@ -160,6 +160,18 @@ describe('a host behind a statistics page', () => {
     });
   }
 
+  test('needs another group if it only runs the HAProxy', async () => {
+    for (const [options, advice] of [
+      [{ served: undefined }, /runs that HAProxy, so move it to a group without --balancer$/],
+      [{}, /add it to the HAProxy configuration$/],
+    ]) {
+      const { world, service } = hostWithPage(options);
+      world.pageAddress = '10.0.1.1';
+      world.row = { address: { host: '10.0.1.2', port: 8080 } };
+      assert.match((await service.rotation(signal, true)).why, advice);
+    }
+  });
+
   test('is found by its name if no row has its address', async () => {
     const { world, service } = hostWithPage();
     world.row = { name: 'WEB-1.example.com', address: { host: '192.0.2.7', port: 80 } };

@@ -43,7 +43,7 @@ export function pageUrl(text: string): URL {
   // The text may have a password in a place where nothing would hide it.
   const what = text.includes('@') ? 'it' : `"${oneLine(text, 200)}"`;
   throw new PolicyError(
-    `${what} is not a valid stats page URL, such as http://10.0.0.1:8404/; escape any / in a password as %2F`,
+    `${what} is not a valid stats page URL, such as http://10.0.0.1:8404/; percent-encode special characters in a password (/ as %2F, # as %23, ? as %3F, a space as %20)`,
   );
 }
 

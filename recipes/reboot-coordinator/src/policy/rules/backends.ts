@@ -58,7 +58,7 @@ function shortageText(
     return `it must keep serving ${isOfBalancers ? 'as one of the' : 'in backend'} ${name} while ${who} may be down`;
   }
   return isOfBalancers
-    ? `no other of the ${name} responds; start the other HAProxy and let this host read its stats page`
+    ? `it runs the only one of the ${name} that responds; start the other HAProxy and let this host read its stats page`
     : `no other server is in rotation in backend ${name}`;
 }
 

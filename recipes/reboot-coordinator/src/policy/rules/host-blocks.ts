@@ -131,9 +131,11 @@ export function red({ host: { health, ordered, record } }: OwnCase): Block | und
   return withCure(lasting('red', `a check is failing (${health.why})`), cure);
 }
 
-export function obstacle({ host }: OwnCase): Block | undefined {
-  const found = obstacleOf(host.record);
-  return found && { kind: 'later', message: found.why };
+export function obstacle(what: OwnCase): Block | undefined {
+  const { why } = obstacleOf(what.host.record) ?? {};
+  // An unreachable stats page also makes the host count as down.
+  if (why === undefined || why === red(what)?.message) return undefined;
+  return { kind: 'later', message: why };
 }
 
 export function retryPause({ host, now }: OwnCase): Block | undefined {
