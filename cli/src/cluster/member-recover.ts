@@ -34,7 +34,7 @@ lockstep member recover --data-dir ./rest --yes`,
       confirmed && clusterId !== undefined
         ? [
             `Member "${name}" (${memberId}) is now the only member of new cluster ${clusterId}: ${counted(keys, 'key')}, revision ${revision}. The old files are kept in ${keptAt}.`,
-            `Make sure all other members are stopped, then start it with "lockstep serve --name ${name} --data-dir ${dataDir}" and its address flags. Add the others back with "lockstep member add NAME --peer-address HOST:PORT".`,
+            `Make sure all other members are stopped, then start this one with its usual settings: "systemctl start lockstep" for the service, or "lockstep serve --name ${name} --data-dir ${dataDir}" with its address and TLS flags. Add the others back with "lockstep member invite ADDRESS" if you used init, or "lockstep member add NAME --peer-address HOST:PORT".`,
           ]
         : [
             `Member "${name}" (cluster members: ${oldMembers.join(', ')}) has ${counted(keys, 'key')} at revision ${revision}. ${uncommitted} of its latest log entries may be uncommitted and will be kept.`,

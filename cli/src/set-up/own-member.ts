@@ -94,7 +94,7 @@ export async function planMember(
   }
   if (markIn(settings) === 'member join')
     throw new Error(
-      "this host has already joined a cluster, so nothing was changed; run init on the cluster's first host",
+      'this host has already joined a cluster, so nothing was changed; to add a DNS name, run "lockstep member invite ADDRESS --tls-san NAME" on the host with the CA key, and pass the invitation to join',
     );
   const refuse = (what: string): never => {
     throw new Error(`${what} that init did not create, so nothing was changed; ${withOtherStore}`);

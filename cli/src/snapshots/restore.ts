@@ -69,10 +69,10 @@ function nextStep(members: MemberConfig['initialCluster'], name: string): string
   const others = members.filter((member) => member.name !== name).map((member) => member.name);
   if (others.length === 0)
     return [
-      'This is the only member. Start it with "lockstep serve" using the same name and data directory, then add others with "lockstep member add NAME --peer-address HOST:PORT"',
+      'This is the only member. Start its service, or run "lockstep serve" with the same name and data directory, then add others with "lockstep member add NAME --peer-address HOST:PORT"',
     ];
   return [
-    `Restore ${others.join(' and ')} from the same file with the same --initial-cluster, then start every member with "lockstep serve". The cluster forms only after all of them have started`,
+    `Restore ${others.join(' and ')} from the same file with the same --initial-cluster, then start every member. The cluster forms only after all of them have started`,
   ];
 }
 

@@ -73,6 +73,25 @@ function copySecrets(from: Host, to: Host): void {
 }
 
 describe('the set-up of a store', { concurrency: 2 }, () => {
+  test('an invitation mentions the DNS names it lacks, and offers no revocation that could remove a voter', async (t) => {
+    const [a, b, c] = [await newHost(t), await newHost(t), await newHost(t)];
+    await a.memberInit(a.address, undefined, ['store.test']);
+    const notesFor = async (host: Host, names?: string[]) => {
+      const { invitation, notes } = await a.invite(host.address, {}, names);
+      return { invitation, notes: notes.join('\n') };
+    };
+    assert.match((await notesFor(b)).notes, /member remove.*--tls-san 'store\.test'/s);
+    for (const host of [b, c]) {
+      const { invitation, notes } = await notesFor(host, ['store.test']);
+      assert.doesNotMatch(notes, /--tls-san/);
+      await host.memberJoin(invitation);
+    }
+    await destroy(c);
+    const { notes } = await notesFor(c);
+    assert.match(notes, /will replace it.*--tls-san 'store\.test'/s);
+    assert.doesNotMatch(notes, /member remove/);
+  });
+
   test('three commands make three voters, can be repeated, and bring back a lost host', async (t) => {
     const [a, b, c] = [await firstHost(t), await newHost(t), await newHost(t)];
     const { invitation } = await a.invite(b.address);

@@ -10,6 +10,7 @@ import {
   Members,
   UnauthenticatedError,
 } from '@lockstep/client';
+import { parseAddress } from '@lockstep/client/internal/base';
 import type { Authority } from '../../certificates/certificate.ts';
 import { contextOf } from '../../set-up/access.ts';
 import {
@@ -24,9 +25,12 @@ import { type Machine, requireRoot } from '../../set-up/machine.ts';
 import { type MemberAddress, parseMemberAddress } from '../../set-up/member-address.ts';
 import {
   extendedCertificate,
+  loopbackNames,
   memberCertificate,
+  namesOf,
   parseTlsSans,
   servedCertificate,
+  without,
 } from '../../set-up/member-certificate.ts';
 import { type Answer, type Context, isSilence, withClient } from '../../shell/index.ts';
 import { encodeInvitation, type Invitation } from './invitation.ts';
@@ -93,8 +97,32 @@ export async function invite(
         ? { certificate: memberCertificate(authority, address, names) }
         : { extendedCertificate: await extendedFor(authority, address, names) }),
     });
-    return { json: { memberId: member.memberId, invitation }, text: [invitation], notes };
+    const omitted =
+      state === 'open' ? await omittedNames(authority, endpoints, address, names) : [];
+    const json = { memberId: member.memberId, invitation };
+    return { json, text: [invitation], notes: [...notes, ...omitted] };
   });
+}
+
+/** Returns a note if the running members share a DNS name that a new machine would lack. */
+async function omittedNames(
+  { cert }: Authority,
+  endpoints: readonly string[],
+  { client }: MemberAddress,
+  given: readonly string[],
+): Promise<string[]> {
+  const served = await Promise.all(
+    without(endpoints, [client]).map((one) => servedCertificate(one, cert)),
+  );
+  const [first = [], ...others] = served.flatMap((one) => (one ? [namesOf(one)] : []));
+  const hosts = endpoints.flatMap((one) => parseAddress(one)?.host.toLowerCase() ?? []);
+  const shared = first.filter((name) => others.every((names) => names.includes(name)));
+  const omitted = without(shared, [...given, ...hosts, ...loopbackNames]);
+  if (omitted.length === 0) return [];
+  const flags = omitted.map((name) => `--tls-san '${name}'`).join(' ');
+  return [
+    `the other members also serve ${omitted.join(', ')}; unless the invited host still has its certificate, invite it again with ${flags}`,
+  ];
 }
 
 async function extendedFor(
@@ -155,7 +183,11 @@ async function placeFor(inviting: Inviting, members: readonly MemberInfo[]): Pro
 }
 
 function open(member: MemberInfo, notes: readonly string[]): Place {
-  const secret = `keep this invitation secret; to revoke it, run: lockstep member remove ${member.memberId}`;
+  // A member that comes back takes over the place of its replacement, so removing that could remove a voter.
+  const revoke = member.replaces
+    ? ''
+    : `; to revoke it, run: lockstep member remove ${member.memberId}`;
+  const secret = `keep this invitation secret${revoke}`;
   return { state: 'open', member, notes: [...notes, secret] };
 }
 
