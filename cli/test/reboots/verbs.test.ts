@@ -123,7 +123,7 @@ describe('groups and fleet', () => {
     await writeHost(member.client, { id: 'o1', group: 'old' }, { isAlive: false });
     const remove = ['groups', 'remove', 'old'];
     const refused = await member.at('reboot', ...remove);
-    assertEnds(refused, 1, /has 1 host, such as o1; .*lockstep reboot decommission o1/);
+    assertEnds(refused, 1, /still includes o1\. .*lockstep reboot decommission o1/);
     await printed(member, 'decommission', 'o1');
     assert.equal(await printed(member, ...remove), 'removed group old\n');
     assertEnds(await member.at('reboot', ...remove), 1, /unknown group "old"/);

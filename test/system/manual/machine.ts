@@ -8,7 +8,19 @@ import { SetUpHost } from '../support/set-up-host.ts';
 import { Running } from './shell.ts';
 
 /** The only real programs on the path of a machine, so that a page cannot change the host of the test. */
-const programs = ['sh', 'cat', 'cp', 'echo', 'mkdir', 'install', 'openssl', 'rm', 'tar'];
+const programs = [
+  'sh',
+  'cat',
+  'cp',
+  'echo',
+  'mkdir',
+  'install',
+  'openssl',
+  'rm',
+  'tar',
+  'head',
+  'base64',
+];
 
 /** Scripts in the place of programs that need root or other hosts. */
 const standIns = {
