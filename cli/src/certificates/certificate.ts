@@ -2,6 +2,7 @@
 import {
   createHash,
   createPrivateKey,
+  createPublicKey,
   generateKeyPairSync,
   type KeyObject,
   randomBytes,
@@ -126,8 +127,17 @@ function recently(): Date {
   return new Date(Date.now() - clockSkewMs);
 }
 
+/**
+ * The keys are imported from PEM, because Node deadlocks if the garbage collector runs while a key
+ * object that came directly from `generateKeyPairSync` is being exported as a JWK.
+ */
 function keyPair(): { publicKey: KeyObject; privateKey: KeyObject } {
-  return generateKeyPairSync('ec', { namedCurve: 'P-256' });
+  const { publicKey, privateKey } = generateKeyPairSync('ec', {
+    namedCurve: 'P-256',
+    publicKeyEncoding: { type: 'spki', format: 'pem' },
+    privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
+  });
+  return { publicKey: createPublicKey(publicKey), privateKey: createPrivateKey(privateKey) };
 }
 
 function pemOfKey(privateKey: KeyObject): string {
