@@ -177,12 +177,12 @@ const golden: readonly (readonly [name: string, value: string, outcome: string])
   [
     'snapshot-count',
     '10000',
-    '{} warns: --snapshot-count has no effect: snapshots are triggered by log size (see --snapshot-bytes-min)',
+    '{} warns: --snapshot-count has no effect: snapshots depend on the size of the log, see --snapshot-bytes-min',
   ],
   [
     'force-new-cluster',
     'true',
-    'refused: --force-new-cluster is not supported: it would repeat the recovery on every start; run "lockstep member recover" once instead',
+    'refused: --force-new-cluster is not supported: it would recover the member again at each start: run "lockstep member recover" once',
   ],
   ['force-new-cluster', 'false', '{}'],
   ['enable-pprof', 'False', '{}'],

@@ -49,9 +49,8 @@ export function isPromised(fact: string): boolean {
 const mayChange = [
   // etcd's flags are exported in several tables. A flag that gains an effect moves to another table.
   /^(member|word) @lockstep\/server\/etcd-flags .*-/,
-  // Help texts and explanations are for people, although their types are literals.
-  /^word \S+ (optionRule\.\w+\.must|(fleet|group)Rows\.\w+\.(help|remove|unset)) /,
-  /^word @lockstep\/server\/internal\/etcd-flags etcd(Idle|Refused)Flags\./,
+  // Messages that only an internal entry point exports as literal types.
+  /^word @lockstep\/client\/internal optionRule\.\w+\.must /,
   // Placeholders in help texts: `unit:<name>`.
   /^word .*<.+>/,
 ];

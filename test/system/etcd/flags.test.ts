@@ -32,7 +32,7 @@ test("lockstep serve accepts etcd's flags and variables, and refuses etcd's data
   await program.serving;
   assert.match(
     program.stderr,
-    /^lockstep: --snapshot-count has no effect: .*--snapshot-bytes-min\)$/m,
+    /^lockstep: --snapshot-count has no effect: .*--snapshot-bytes-min$/m,
   );
   await using client = new Client({ endpoints: plan.clientAddress });
   await client.put('a', '1');

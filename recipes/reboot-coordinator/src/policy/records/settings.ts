@@ -214,19 +214,19 @@ type RowsOf<Policy> = {
 const calendarRows = {
   windows: {
     kind: 'windows',
-    help: 'maintenance window in which reboots may start',
+    help: 'time in which reboots may begin',
     unset: 'always',
     remove: 'allow reboots at any time',
   },
   blackouts: {
     kind: 'windows',
-    help: 'period in which no reboot may start, even inside a window',
+    help: 'time in which no reboot may begin, not even in a window',
     unset: 'never',
     remove: 'remove the blackouts',
   },
   timeZone: {
     kind: 'zone',
-    help: 'default time zone for windows, such as Europe/Berlin',
+    help: 'time zone of windows without one: Europe/Berlin',
     default: 'UTC',
   },
 } as const satisfies RowsOf<Calendar>;
@@ -239,7 +239,7 @@ const conditionsRow = {
 
 const writeOffRow = {
   kind: 'count',
-  help: 'number of failed or unreachable hosts that do not count against the limit',
+  help: 'number of lost hosts that do not use a slot',
   default: policyDefaults.writeOff,
 } as const satisfies SettingRow;
 
@@ -248,27 +248,27 @@ export const groupRows = {
   ...calendarRows,
   gapMs: {
     kind: 'duration',
-    help: 'minimum delay between granting or releasing a slot and the next grant, such as 5m',
+    help: 'time from a grant or release of a slot to the next grant: 5m',
     default: policyDefaults.gapMs,
   },
   soakMs: {
     kind: 'duration',
-    help: 'how long checks must keep passing after a reboot',
+    help: 'time for which checks must pass after a reboot',
     default: policyDefaults.soakMs,
   },
   startWithinMs: {
     kind: 'duration',
-    help: 'how long before an unused slot is released',
+    help: 'time after which an unused slot is released',
     default: policyDefaults.startWithinMs,
   },
   overdueAfterMs: {
     kind: 'duration',
-    help: 'how long a host has to come back after the reboot command before it counts as failed',
+    help: 'time after the reboot command at which a host that is not back has failed',
     default: policyDefaults.overdueAfterMs,
   },
   breakAfter: {
     kind: 'count',
-    help: 'number of failed hosts that halts the rollout until "resume"; 0 disables this',
+    help: 'number of failed hosts that stop the group until "resume"; 0 disables this',
     default: policyDefaults.breakAfter,
     zero: 'never',
     unit: 'failures',
@@ -276,22 +276,22 @@ export const groupRows = {
   writeOff: writeOffRow,
   decommissionAfterMs: {
     kind: 'duration',
-    help: 'how long before a disconnected host without a slot is removed',
+    help: 'time after which a disconnected host without a slot is removed',
     default: 'never',
     remove: 'do not remove disconnected hosts',
     least: 1,
   },
   bootsMax: {
     kind: 'count',
-    help: 'number of reboots for the same cause before a host is quarantined',
+    help: 'reboots for the same cause after which a host is quarantined',
     label: 'boots at most',
     default: policyDefaults.bootsMax,
     least: 1,
   },
   canary: {
     kind: 'group',
-    help: "group that must run a version before this group's hosts reboot into it",
-    remove: 'do not wait for a canary group',
+    help: 'group that must run a version before the hosts of this group reboot into it',
+    remove: 'do not wait for another group',
   },
   canaryForMs: {
     kind: 'duration',
@@ -300,24 +300,24 @@ export const groupRows = {
   },
   priority: {
     kind: 'integer',
-    help: 'higher-priority groups reboot first when they share a limit',
+    help: 'groups with a higher priority reboot first if a limit is shared',
     default: 0,
   },
   checks: {
     kind: 'checks',
     help: 'check that must pass after a reboot',
-    unset: 'agent checks only',
-    remove: "remove the group's checks",
+    unset: 'none beside those of the agents',
+    remove: 'remove the checks of the group',
   },
   conditions: conditionsRow,
   balancers: {
     kind: 'pages',
-    help: "URL of HAProxy's stats page, where agents check whether their hosts are in rotation",
-    remove: 'do not read any stats page',
+    help: "URL of HAProxy's statistics page, at which the agents read whether their hosts serve",
+    remove: 'read no statistics page',
   },
   tokenSha256: {
     kind: 'token',
-    help: 'file containing the token that FleetLock clients must send',
+    help: 'file with the token that FleetLock clients must send',
     remove: 'remove the token',
   },
 } as const satisfies RowsOf<GroupPolicy>;
@@ -326,18 +326,18 @@ export const groupRows = {
 export const fleetRows = {
   limit: {
     kind: 'limit',
-    help: 'how many hosts may be down across the fleet: 5, or 10%',
+    help: 'how many hosts of the fleet may be down: 5, or 10%',
     remove: 'remove the limit',
   },
   zoneLimit: {
     kind: 'limit',
-    help: 'how many hosts may be down in each zone (rack or region)',
-    remove: 'remove the per-zone limit',
+    help: 'how many hosts of each zone (rack or region) may be down',
+    remove: 'remove the limit for zones',
   },
   ...calendarRows,
   gapMs: {
     kind: 'duration',
-    help: 'minimum delay between granting or releasing a slot and the next grant, across all groups',
+    help: 'time from a grant or release of a slot to the next grant, in all groups',
     default: policyDefaults.gapMs,
   },
   breakAfter: {
