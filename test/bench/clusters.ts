@@ -7,7 +7,8 @@ import { createAuthority, issue } from '../../cli/src/certificates/certificate.t
 import { until } from '../support/processes.ts';
 import { type MemberPlan, planMembers } from '../support/real-cluster.ts';
 import { Server } from '../support/server.ts';
-import type { Cluster, Endpoint, SystemName } from './model.ts';
+import { noDelay, startDelayProxy } from './delay-proxy.ts';
+import type { Cluster, Endpoint, Scenario, SystemName } from './model.ts';
 import { removeDirectory, scratchDirectory } from './processes.ts';
 
 /** Prevents a server that does not respond from blocking the benchmark. */
@@ -43,18 +44,26 @@ export async function startCluster(
   system: System,
   members: number,
   root: string,
-  withTls = false,
+  { tls: withTls = false, roundTripMs = 0 }: Partial<Pick<Scenario, 'tls' | 'roundTripMs'>> = {},
 ): Promise<Cluster> {
   const directory = scratchDirectory(root);
   const tls = withTls ? createCertificate(directory) : undefined;
   const plans = await planMembers(members, tls?.flags ?? [], directory);
-  const processes = plans.map((plan) => serverOf(system, plan, tls?.ca));
+  const listeners = plans.flatMap((plan) => [plan.clientAddress, plan.peerAddress]);
+  const proxy = roundTripMs > 0 ? await startDelayProxy(listeners, roundTripMs) : noDelay;
+  const initialCluster = plans
+    .map(({ name, peerAddress }) => `${name}=${proxy.addressOf(peerAddress)}`)
+    .join();
+  const processes = plans.map((plan) => serverOf(system, { ...plan, initialCluster }, tls?.ca));
   const stop = async (): Promise<void> => {
     await Promise.all(processes.map((each) => each.stop()));
+    proxy.stop();
     removeDirectory(directory);
   };
   try {
-    const addresses = plans.map((plan) => endpointOf(plan, tls?.ca));
+    const addresses = plans.map((plan) =>
+      endpointOf({ clientAddress: proxy.addressOf(plan.clientAddress) }, tls?.ca),
+    );
     await Promise.all(processes.map((each) => each.run()));
     const endpoints = await leaderFirst(system, addresses);
     return {
@@ -80,7 +89,15 @@ export function serverOf(system: System, member: MemberPlan, ca?: string): Serve
   return new Server({ name, address: member.clientAddress, executable, args, isReady });
 }
 
-export function endpointOf({ clientAddress }: MemberPlan, ca?: string): Endpoint {
+/** Returns the address at which the other members reach this one. */
+export function advertisedPeer({ name, initialCluster }: MemberPlan): string {
+  return new URLSearchParams(initialCluster.replaceAll(',', '&')).get(name) ?? '';
+}
+
+export function endpointOf(
+  { clientAddress }: Pick<MemberPlan, 'clientAddress'>,
+  ca?: string,
+): Endpoint {
   return { host, port: Number(clientAddress.split(':')[1]), ...(ca === undefined ? {} : { ca }) };
 }
 

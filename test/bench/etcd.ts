@@ -1,13 +1,15 @@
 import { etcdArguments } from '../support/etcd-process.ts';
-import { at, post, type System } from './clusters.ts';
+import { advertisedPeer, at, post, type System } from './clusters.ts';
 
 /** Returns etcd with its default settings: like Lockstep, it syncs every write to disk. */
 export function etcd(program = 'etcd'): System {
   return {
     name: 'etcd',
-    command({ name, dataDir: directory, clientAddress: client, peerAddress: peer, ...plan }) {
+    command(plan) {
+      const { name, dataDir: directory, clientAddress: client, peerAddress: peer } = plan;
       const initialCluster = plan.initialCluster.replaceAll('=', '=http://');
-      const member = { name, directory, client, peer, peerAdvertise: peer, initialCluster };
+      const peerAdvertise = advertisedPeer(plan);
+      const member = { name, directory, client, peer, peerAdvertise, initialCluster };
       return [program, ...etcdArguments(member, plan.flags.includes('--cert-file')), ...plan.flags];
     },
     async status(endpoint) {

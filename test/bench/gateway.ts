@@ -24,7 +24,7 @@ export async function startWithGateway(
   root: string,
   { withTls = false, nodeArguments = [] }: { withTls?: boolean; nodeArguments?: string[] } = {},
 ): Promise<ClusterWithGateway> {
-  const upstream = await startCluster(etcd, members, root, withTls);
+  const upstream = await startCluster(etcd, members, root, { tls: withTls });
   const directory = scratchDirectory(root);
   const stopUpstream = async (): Promise<void> => {
     await upstream.stop();
@@ -32,7 +32,7 @@ export async function startWithGateway(
   };
   try {
     const system = gatewayTo(upstream, directory, nodeArguments);
-    const gateway = await startCluster(system, 1, root, withTls);
+    const gateway = await startCluster(system, 1, root, { tls: withTls });
     const stop = async (): Promise<void> => {
       await gateway.stop();
       await stopUpstream();

@@ -1,37 +1,17 @@
-import { spawn, spawnSync } from 'node:child_process';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { spawn } from 'node:child_process';
 import type { Driver } from './driver-process.ts';
 import type { LockJob } from './drivers/job.ts';
+import { goProgram } from './go-program.ts';
 import type { Endpoint } from './model.ts';
-import { adopt, finished, scratchDirectory } from './processes.ts';
+import { adopt, finished } from './processes.ts';
 import { Samples } from './statistics.ts';
 
-const source = fileURLToPath(new URL('go-locks.go', import.meta.url));
-/** The folder in which Debian installs the sources of Go packages. */
-const goPath = '/usr/share/gocode';
-
-let built: { readonly program: string | undefined } | undefined;
-
-/**
- * Returns the program that uses the locks of etcd's Go client; undefined if Go or the client is not installed. The
- * first call builds the program.
- */
+/** Returns the program that uses the locks of etcd's Go client, if Go and the client are installed. */
 export function goLocks(): string | undefined {
-  built ??= { program: build() };
-  return built.program;
-}
-
-function build(): string | undefined {
-  const program = join(scratchDirectory(tmpdir()), 'go-locks');
-  const env = { ...process.env, GO111MODULE: 'off', GOPATH: goPath };
-  const { status } = spawnSync('go', ['build', '-o', program, source], { env });
-  if (status === 0) return program;
-  console.error(
-    "bench: the locks of etcd's Go client are not measured; on Debian run: apt-get install golang-go golang-etcd-server-dev",
+  return goProgram(
+    'go-locks',
+    "the locks of etcd's Go client are not measured; on Debian run: apt-get install golang-go golang-etcd-server-dev",
   );
-  return undefined;
 }
 
 /** Starts workers that acquire and release their locks repeatedly. */

@@ -1,6 +1,6 @@
 import { builtCommand } from '../support/built-command.ts';
 import { serveArguments } from '../support/real-cluster.ts';
-import { at, post, type System } from './clusters.ts';
+import { advertisedPeer, at, post, type System } from './clusters.ts';
 
 /** Returns the start of a command line that runs `lockstep`. */
 export function lockstepProgram(
@@ -18,7 +18,11 @@ export function lockstepProgram(
 export function lockstep(nodeArguments: readonly string[], program?: string): System {
   return {
     name: 'lockstep',
-    command: (plan) => [...lockstepProgram(nodeArguments, program), ...serveArguments(plan)],
+    command(plan) {
+      const peer = advertisedPeer(plan);
+      const advertise = peer === plan.peerAddress ? [] : ['--peer-advertise', peer];
+      return [...lockstepProgram(nodeArguments, program), ...serveArguments(plan), ...advertise];
+    },
     async status(endpoint) {
       const answer = await post(endpoint, '/v1/maintenance.status', {});
       // The HTTP API may return the result alone or in a JSON-RPC envelope.

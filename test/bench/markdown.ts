@@ -10,14 +10,17 @@ interface Cell {
   readonly text: string;
 }
 
-/** Returns the ratios to etcd as a table in Markdown: a line for each load, a column for each size and version. */
+/** Returns a Markdown table with a line for each load and cluster size, and columns for each version. */
 export function formatRatios(summaries: readonly Summary[]): string {
   const compared = summaries.filter(({ row }) => row.system !== 'etcd');
   const cells = [
-    ...compared.map((summary) => cellOf(summary, '', summary.ratio)),
+    ...compared.map((summary) => cellOf(summary, 'steady state', summary.ratio?.toFixed(2))),
     ...compared
       .filter(({ row }) => startsCold(row.scenario) && row.system !== 'gateway')
-      .map((summary) => cellOf(summary, ', first second', summary.firstSecondRatio)),
+      .map((summary) => cellOf(summary, 'first second', summary.firstSecondRatio?.toFixed(2))),
+    ...summaries.map((summary) =>
+      cellOf(summary, 'MiB', summary.medians?.serverMebibytes.toFixed(0)),
+    ),
   ];
   const lines = [...new Set(cells.map(({ line }) => line))];
   const columns = [...new Set(cells.map(({ column }) => column))];
@@ -29,7 +32,7 @@ export function formatRatios(summaries: readonly Summary[]): string {
   );
 }
 
-function cellOf({ row }: Summary, suffix: string, ratio: number | undefined): Cell {
+function cellOf({ row }: Summary, figure: string, text = '-'): Cell {
   const { scenario, system, load } = row;
   const line = [
     describe(scenario),
@@ -37,12 +40,13 @@ function cellOf({ row }: Summary, suffix: string, ratio: number | undefined): Ce
     load.driver === 'grpc' && 'gRPC',
     system === 'gateway' && 'through a gateway',
     load.driver === 'numbered' && 'exactly once',
+    sizeOf(scenario),
   ];
-  const size = sizeOf(scenario);
+  const isOwn = system === 'lockstep' || system === 'gateway';
   return {
-    line: line.filter(Boolean).join(', ') + suffix,
-    column: system === 'released' ? `${size}, released` : size,
-    text: ratio?.toFixed(2) ?? '-',
+    line: line.filter(Boolean).join(', '),
+    column: isOwn ? figure : `${figure}, ${system}`,
+    text,
   };
 }
 

@@ -35,6 +35,8 @@ export interface Scenario {
   readonly tls: boolean;
   /** Operations per second of each worker; 0 for as many as possible. Only for `lock`. */
   readonly rate: number;
+  /** The latency added between all processes; 0 for plain loopback. */
+  readonly roundTripMs: number;
 }
 
 export interface Cluster {

@@ -13,6 +13,8 @@ export const usage = `npm run bench -- [options]
                            watch          one writer and 1,000 watches
                            locks          acquire and release uncontended locks
                            contended      one lock with 20 contenders in four processes
+                           network        one lock worker, with a 1 ms round trip between all
+                                          processes; needs Go
                            few-locks      20 locks a second for a minute, from the start of a cluster
                            hand-over      from the release of a lock until the waiter has it
                            lock-loss      a holder that loses its connection
@@ -24,17 +26,18 @@ export const usage = `npm run bench -- [options]
                            idle           members, a client and an agent that have nothing to do
                            command        from the start of a command to its end, beside etcdctl
   --clients N,...        numbers of clients (default: 1,100,500), or of workers for locks
-                         (default: 1,50); large and tls use the last one
+                         (default: 1,100); large and tls use the last one
   --system NAME,...      systems to measure, interleaved (default: etcd and lockstep):
                            etcd, lockstep
                            gateway        a Lockstep gateway to an etcd cluster; not for locks
   --etcd PATH            the etcd program to measure (default: etcd)
+  --executable PATH      for command: also measure this single executable
   --released             also measure the latest release, with its own client for locks; with
                          BENCH_RELEASE=085b682 in the environment, Lockstep 1.1
   --keys N               use N keys in turn (default: 10,000)
   --puts-under-way N     for watches: the limit of undelivered puts (default: 1, then 10)
   --seconds S            measure each run for S seconds (default: 5; for few-locks 60)
-  --warm-up S            apply the load for S seconds before measuring (default: 4)
+  --warm-up S            apply the load for S seconds before measuring steady state (default: 20)
   --runs N               runs per row, of which the table shows the median (default: 3; for
                          hand-over 1)
   --quick                same as --runs 1 --seconds 2 --warm-up 1
@@ -54,6 +57,7 @@ const parts = [
   'watch',
   'locks',
   'contended',
+  'network',
   'few-locks',
   'hand-over',
   'lock-loss',
@@ -77,6 +81,7 @@ export interface Options {
   readonly clients: readonly number[] | undefined;
   readonly systems: readonly SystemName[];
   readonly etcd: string;
+  readonly executable: string | undefined;
   readonly released: boolean;
   readonly keys: number;
   readonly putsUnderWay: readonly number[];
@@ -102,6 +107,7 @@ export function parseOptions(args: readonly string[]): Options {
       clients: { type: 'string' },
       system: { type: 'string' },
       etcd: { type: 'string', default: 'etcd' },
+      executable: { type: 'string' },
       released: { type: 'boolean', default: false },
       keys: { type: 'string', default: '10000' },
       'puts-under-way': { type: 'string' },
@@ -133,12 +139,13 @@ export function parseOptions(args: readonly string[]): Options {
     ),
     quick,
     etcd: values.etcd,
+    executable: values.executable,
     released: values.released,
     keys: whole('--keys', values.keys, 1, 100_000),
     putsUnderWay: underWay === undefined ? [1, 10] : [whole('--puts-under-way', underWay, 1, 10)],
     seconds: secondsOr('5'),
     fewLocksSeconds: secondsOr('60'),
-    warmUpSeconds: whole('--warm-up', values['warm-up'] ?? (quick ? '1' : '4'), 0, 60),
+    warmUpSeconds: whole('--warm-up', values['warm-up'] ?? (quick ? '1' : '20'), 0, 60),
     runs: whole('--runs', values.runs ?? (quick ? '1' : '3'), 1, 100),
     // A run takes 16 s for each system, and is the median of 100 hand-overs already.
     handOverRuns: whole('--runs', values.runs ?? '1', 1, 100),

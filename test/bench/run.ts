@@ -8,6 +8,7 @@ import { commandOf } from '../released/build.ts';
 import { type System, startCluster } from './clusters.ts';
 import { benchCommand } from './command.ts';
 import { comparedRelease } from './compared-release.ts';
+import { delayProgram } from './delay-proxy.ts';
 import { etcd } from './etcd.ts';
 import { benchFailover, benchFrozen } from './failover.ts';
 import { asOneCluster, startWithGateway } from './gateway.ts';
@@ -59,6 +60,7 @@ function planRows(scenario: Scenario, options: Options): Row[] {
     failures: [],
   });
   const rows: Row[] = [];
+  if (scenario.roundTripMs > 0 && delayProgram() === undefined) return rows;
   if (scenario.operation === 'lock') {
     const hasGo = options.systems.includes('etcd') && goLocks() !== undefined;
     // With etcd's lock service, the workers of a process would share one place in the queue.
@@ -81,7 +83,7 @@ function planRows(scenario: Scenario, options: Options): Row[] {
 
 /** @param nodeArguments for the processes of the members or the gateway. */
 async function startMeasured(
-  { system, scenario: { members, tls } }: Row,
+  { system, scenario: { members, tls, roundTripMs } }: Row,
   { etcd: program, dataRoot }: Options,
   nodeArguments: string[],
 ): Promise<Cluster> {
@@ -95,7 +97,7 @@ async function startMeasured(
     lockstep: lockstep(nodeArguments),
     released: lockstep(nodeArguments, command),
   };
-  return startCluster(systems[system], members, dataRoot, tls);
+  return startCluster(systems[system], members, dataRoot, { tls, roundTripMs });
 }
 
 async function runOnce(row: Row, options: Options): Promise<Run> {
@@ -170,7 +172,9 @@ async function main(): Promise<void> {
   );
   if (rows.length > 0) console.log(formatTable(summaries));
   if (summaries.some(({ ratio }) => ratio !== undefined)) {
-    console.log(`\nspeed divided by etcd's\n${formatRatios(summaries)}`);
+    console.log(
+      `\nspeed divided by etcd's, and the memory of all members\n${formatRatios(summaries)}`,
+    );
   }
   if (options.shares) console.log(`\nCPU time per operation\n${formatShares(rows)}`);
   for (const table of tables) if (table !== '') console.log(`\n${table}`);

@@ -13,7 +13,11 @@ test('each part has its scenarios', () => {
     'put 10 clients, TLS',
     'get 10 clients, TLS',
   ]);
-  assert.deepEqual(plan('--only', 'locks'), ['lock 1 worker', 'lock 50 workers']);
+  assert.deepEqual(plan('--only', 'locks,network'), [
+    'lock 1 worker',
+    'lock 100 workers',
+    'lock 1 worker, 1 ms round trip',
+  ]);
   assert.deepEqual(plan('--only', 'get,few-locks', '--clients', '1,10'), [
     'get 1 client',
     'get 10 clients',

@@ -4,7 +4,7 @@ import { usualValueBytes } from './workload.ts';
 
 const inFlightPerConnection = 10;
 const defaultClients = [1, 100, 500];
-const defaultWorkers = [1, 50];
+const defaultWorkers = [1, 100];
 const watchShapes = [
   { connections: 10, perConnection: 100 },
   { connections: 1000, perConnection: 1 },
@@ -13,7 +13,8 @@ const clientsForVariants = 100;
 const largeValueBytes = 16 * 1024;
 const fewLocksPerSecond = 20;
 
-type PartScenario = Omit<Scenario, 'members' | 'valueBytes' | 'tls' | 'rate'> & Partial<Scenario>;
+type PartScenario = Pick<Scenario, 'operation' | 'connections' | 'perConnection'> &
+  Partial<Scenario>;
 
 export function planScenarios({ members, parts, clients }: Options): Scenario[] {
   return members.flatMap((count) =>
@@ -23,6 +24,7 @@ export function planScenarios({ members, parts, clients }: Options): Scenario[] 
         valueBytes: usualValueBytes,
         tls: false,
         rate: 0,
+        roundTripMs: 0,
         ...scenario,
       })),
     ),
@@ -55,6 +57,8 @@ function partScenarios(part: Part, clients: Options['clients']): PartScenario[] 
       }));
     case 'contended':
       return [{ operation: 'lock', connections: 4, perConnection: 5 }];
+    case 'network':
+      return [{ operation: 'lock', connections: 1, perConnection: 1, roundTripMs: 1 }];
     case 'few-locks':
       return [{ operation: 'lock', connections: 1, perConnection: 1, rate: fewLocksPerSecond }];
     case 'hand-over':
@@ -94,12 +98,13 @@ export function connectionTargets(
 }
 
 export function describe(scenario: Scenario): string {
-  const { operation, connections, perConnection, valueBytes, tls, rate } = scenario;
+  const { operation, connections, perConnection, valueBytes, tls, rate, roundTripMs } = scenario;
   if (operation === 'watch') return `watch ${connections} x ${perConnection}`;
   if (rate > 0) return `lock ${rate} times a second`;
   const clients = connections * perConnection;
   if (operation === 'lock' && connections > 1) return `one lock, ${clients} contenders`;
-  if (operation === 'lock') return `lock ${clients} worker${clients === 1 ? '' : 's'}`;
+  const latency = roundTripMs > 0 ? `, ${roundTripMs} ms round trip` : '';
+  if (operation === 'lock') return `lock ${clients} worker${clients === 1 ? '' : 's'}${latency}`;
   const variant = (valueBytes > usualValueBytes ? ', 16 KiB' : '') + (tls ? ', TLS' : '');
   return `${operation} ${clients} client${clients === 1 ? '' : 's'}${variant}`;
 }

@@ -99,18 +99,17 @@ test('at a given rate, the ratio compares the median latencies', () => {
   assert.equal(summarize(rows.map((each) => ({ ...each, scenario: paced })))[1]?.ratio, 0.25);
 });
 
-test('the table of ratios has a line for each load and a column for each version', () => {
+test('the table of ratios shows steady state, the first second and memory side by side for each version', () => {
   const rows = [
     row('etcd', [run(100)]),
-    row('lockstep', [{ ...run(200), firstSecondOperations: 8 }]),
+    row('lockstep', [{ ...run(200), firstSecondOperations: 8, serverMebibytes: 70 }]),
     { ...row('lockstep', [run(150)]), system: 'released' as const },
     row('gateway', [run(40)], 'numbered'),
   ];
   assert.deepEqual(formatRatios(summarize(rows)).split('\n'), [
-    '|  | 1 member | 1 member, released |',
-    '| --- | --- | --- |',
-    '| put 100 clients | 2.00 | 1.50 |',
-    '| put 100 clients, through a gateway, exactly once | 0.40 |  |',
-    '| put 100 clients, first second | 0.80 | 1.50 |',
+    '|  | steady state | steady state, released | first second | first second, released | MiB, etcd | MiB | MiB, released |',
+    '| --- | --- | --- | --- | --- | --- | --- | --- |',
+    '| put 100 clients, 1 member | 2.00 | 1.50 | 0.80 | 1.50 | 64 | 70 | 64 |',
+    '| put 100 clients, through a gateway, exactly once, 1 member | 0.40 |  |  |  |  | 64 |  |',
   ]);
 });
