@@ -78,5 +78,7 @@ export function checkKeyOptions(what: keyof typeof known, options: object, keys?
   checkOptionNames(what, options, known[what], hints);
   if (typeof keys !== 'object' || keys instanceof Uint8Array) return;
   refuseCondition(keys);
-  checkOptionNames(`the selector passed to ${what}`, keys, selector);
+  // The fields of a class instance, such as a pair from `get`, are not misplaced options.
+  if (keys.constructor === Object)
+    checkOptionNames(`the selector passed to ${what}`, keys, selector);
 }

@@ -86,6 +86,22 @@ test('the warnings for ttl and prefix show the right way', async (t) => {
     );
 });
 
+test('a pair or an event as a selector causes no warning', async (t) => {
+  const { client, warningsOf } = await start(t);
+  await client.put('a', '1');
+  const kv = await client.get('a');
+  const { value: event } = await client
+    .watch({ key: 'a', initial: true })
+    [Symbol.asyncIterator]()
+    .next();
+  const warnings = await warningsOf(async () => {
+    assert.equal((await client.range(event)).count, 1);
+    op.delete(kv);
+    assert.equal((await client.delete(kv)).deleted, 1);
+  });
+  assert.deepEqual(warnings, []);
+});
+
 test('a condition in a selector is refused', async (t) => {
   const { client } = await start(t);
   await client.put('a', '1');

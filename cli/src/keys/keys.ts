@@ -1,4 +1,3 @@
-import { fstatSync } from 'node:fs';
 import type { Client, PutReply } from '@lockstep/client';
 import { type Context, UsageError, verb, warn, withClient } from '../shell/index.ts';
 import { del } from './del.ts';
@@ -28,8 +27,11 @@ lockstep put workers/a busy --lease 1`,
       const bytes = ignoreValue ? undefined : (value ?? (await readAll(context)));
       const reply: PutReply = await withClient(context, async (client) => {
         if (bytes === undefined) return client.put(key, undefined, { ...rest, ignoreValue: true });
-        if (value === undefined && bytes.length === 0) await checkEmptyInput(context, client, key);
-        return client.put(key, bytes, rest);
+        const erases =
+          value === undefined && bytes.length === 0 && (await mayHaveValue(client, key));
+        const result = await client.put(key, bytes, rest);
+        if (erases) warn(context.io, emptiedWarning);
+        return result;
       });
       return { json: reply, text: written(reply) };
     },
@@ -85,25 +87,17 @@ async function readAll({ io }: Context): Promise<Uint8Array> {
   return Buffer.concat(chunks);
 }
 
-/**
- * An unset variable of the shell leaves `put` without a value. An empty file or pipe may be meant, but /dev/null and
- * a terminal are no input at all.
- * @throws UsageError if no input would erase a value.
- */
-async function checkEmptyInput({ io }: Context, client: Client, key: string): Promise<void> {
-  const advice = "to set an empty value explicitly, run: lockstep put KEY ''";
-  const { fd } = io.stdin;
-  if (fd !== undefined && fstatSync(fd).isCharacterDevice()) {
+/** An unset shell variable leaves `put` without a value. */
+const emptiedWarning =
+  "no value was given and standard input is empty, so the key is now empty; to do this without a warning, run: lockstep put KEY ''";
+
+async function mayHaveValue(client: Client, key: string): Promise<boolean> {
+  try {
+    return Boolean((await client.get(key))?.valueBytes.length);
+  } catch (error) {
     const { DeniedError } = await import('@lockstep/client');
-    const now = await client.get(key).catch((error: unknown) => {
-      // A user may have only the right to write.
-      if (!(error instanceof DeniedError)) throw error;
-    });
-    if (now?.valueBytes.length)
-      throw new UsageError(`no value was given, so the key was not changed; ${advice}`);
+    // A user may have permission to write the key, but not to read it.
+    if (error instanceof DeniedError) return true;
+    throw error;
   }
-  warn(
-    io,
-    `no value was given and standard input is empty, so the key will be set to an empty value; ${advice}`,
-  );
 }

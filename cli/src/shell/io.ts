@@ -27,7 +27,7 @@ export interface OutputStream extends Writable {
 
 /** The parts of `process` that commands use. Tests replace them. */
 export interface Io {
-  readonly stdin: Readable & { readonly isTTY?: boolean; readonly fd?: number | undefined };
+  readonly stdin: Readable & { readonly isTTY?: boolean };
   readonly stdout: OutputStream;
   readonly stderr: OutputStream;
   readonly env: Readonly<Record<string, string | undefined>>;

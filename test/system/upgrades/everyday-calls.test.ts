@@ -11,7 +11,7 @@ import { builtCommand } from '../../support/built-command.ts';
 import { freePorts } from '../../support/ports.ts';
 import { lockstep, temporaryDirectory } from '../../support/processes.ts';
 import { smallFiles, startCluster } from '../../support/real-cluster.ts';
-import { sessions } from './everyday-calls.ts';
+import { regressions, sessions } from './everyday-calls.ts';
 
 /** Masks what differs between any two runs: times, durations, process IDs and random IDs. */
 function masked(text) {
@@ -41,10 +41,15 @@ async function openShell(t, command) {
   };
 }
 
-for (const [subject, table] of Object.entries(sessions)) {
-  const title = `${subject}: everyday calls have the exit codes and effects of ${latestRelease}`;
+const comparisons = [
+  ...Object.entries(sessions).map(([subject, table]) => [subject, table, latestRelease]),
+  ['regressions of 1.3', regressions, '7b56f3a'],
+];
+
+for (const [subject, table, release] of comparisons) {
+  const title = `${subject}: everyday calls have the exit codes and effects of ${release}`;
   test(title, { skip: noHistory }, async (t) => {
-    const commands = [await commandOf(latestRelease), builtCommand];
+    const commands = [await commandOf(release), builtCommand];
     const shells = await Promise.all(commands.map((command) => openShell(t, command)));
     for (const row of table.trim().split('\n')) {
       const [, code, marker, line] = /^\s*(\d+) ([=~]) (.+)$/.exec(row);

@@ -3,9 +3,6 @@
  *
  *   =  scripts parse the output, so it must match the release's too
  *   ~  the output is for people, and may change
- *
- * Three regressions of 1.3 are deliberately absent, so that restoring 1.2's behavior breaks no row: `put KEY </dev/null`,
- * an import that changes a variable's case, and `health --cluster` or `status --cluster` with a non-member endpoint.
  */
 export const sessions: Readonly<Record<string, string>> = {
   keys: String.raw`
@@ -83,3 +80,13 @@ export const sessions: Readonly<Record<string, string>> = {
     0 = lockstep put app/a 1 --user app:secret
     1 = lockstep put other 1 --user app:secret`,
 };
+
+/** Calls that worked in 1.2 and that 1.3 rejected. They are compared with 1.2. */
+export const regressions = `
+    0 = lockstep put app/motd hello
+    0 = lockstep put app/motd </dev/null
+    0 ~ echo port=1 | lockstep import - env/ --format env --yes
+    0 ~ echo PORT=1 | lockstep import - env/ --format env --yes --delete
+    0 ~ echo http_proxy=a | lockstep import - env/ --format env --yes
+    0 ~ echo HTTP_PROXY=b | lockstep import - env/ --format env --yes
+    0 = lockstep export env/ --format env`;

@@ -115,8 +115,13 @@ export class DocumentFile {
   }
 }
 
-/** Returns a stored name that a file has only as a new variable, such as `db/host` as DB_HOST. */
+/**
+ * Returns a stored name that a file has only as a new variable, such as `db/host` as DB_HOST. Names
+ * that differ only in case are distinct variables, such as `http_proxy` and `HTTP_PROXY`.
+ */
 function upcasedIn(imported: Entries, stored: Entries): string | undefined {
   const isNew = (name: string): boolean => imported.has(name) && !stored.has(name);
-  return [...stored.keys()].find((name) => !imported.has(name) && isNew(upcased(name)));
+  return [...stored.keys()].find(
+    (name) => /\W/.test(name) && !imported.has(name) && isNew(upcased(name)),
+  );
 }
