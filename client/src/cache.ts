@@ -1,7 +1,7 @@
 import type { CallOptions } from './calls/call.ts';
 import type { Client } from './client.ts';
 import type { Clock } from './clock.ts';
-import { describeFailures, unavailable } from './connection/failures.ts';
+import { describeFailures, type Failures, unavailable } from './connection/failures.ts';
 import { wireOf } from './connection/wire.ts';
 import { ClosedError, DeadlineError, type LockstepError } from './errors.ts';
 import {
@@ -13,7 +13,7 @@ import {
   wireSelector,
 } from './key-value.ts';
 import { checkedOptions, checkedValues, type OptionRules, rule } from './option-rules.ts';
-import { warn } from './option-warnings.ts';
+import { warn, warnOnce } from './option-warnings.ts';
 import { type DecodeOptions, decoded, isKeyOfTypes, type SpaceRange } from './space-keys.ts';
 import { CopyCheck } from './watch/copy-check.ts';
 import { type DefaultsOption, type DefaultValues, defaultValues } from './watch/default-values.ts';
@@ -35,6 +35,9 @@ const optionRules: OptionRules<CacheOptions & DecodeOptions> = {
   defaults: true,
   onDecodeError: true,
 };
+
+/** Failovers and restarts take less time, and need no attention. */
+const outageWarningMs = 30_000;
 
 export interface CacheChange<Entry> {
   /** For a delete, only the key and revision are set. */
@@ -72,6 +75,8 @@ export interface CacheSource<Entry> {
   readonly copy?: CopyCheck | undefined;
   /** Called before these changes are applied to the cache. */
   readonly beforeChanges?: ((changes: KeyChanges) => void) | undefined;
+  /** @internal Called once if the cache stays stale and the store has not rejected its watch. */
+  readonly onOutage?: (() => void) | undefined;
   describe(): string;
 }
 
@@ -100,6 +105,7 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
   #revision = 0;
   #state: State;
   #checking: AbortController | undefined;
+  #cancelOutageTimer: (() => void) | undefined;
 
   /**
    * Resolves once the whole range has been loaded. When opened on a space, entries are decoded, but
@@ -119,8 +125,11 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
   ): Promise<LiveCache<Shaped> | LiveCache> {
     const options = checkedOptions('LiveCache.open()', given, optionRules);
     const owner = { leavesOut: isKeyOfTypes, beforeChanges: warnOfLoss };
-    if (!('shape' in of))
-      return startCache(of, [range], options, { shape: (kv) => kv, ...owner }).opened;
+    if (!('shape' in of)) {
+      const cache = await startCache(of, [range], options, { shape: (kv) => kv, ...owner }).opened;
+      if (cache.size === 0) warnOfFolderName(range);
+      return cache;
+    }
     const { keysOnly, onDecodeError } = options;
     const decode = keysOnly === true ? undefined : onDecodeError;
     const shape = (kv: KeyValue): Shaped | undefined => decoded(of.shape(kv), decode);
@@ -144,8 +153,8 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
   /**
    * True while the watch is interrupted, either because the connection was lost or because the
    * store rejects the credentials or denies read access. The cache keeps its entries and catches up
-   * automatically. A connection counts as lost after five seconds of silence. If access is denied,
-   * the cache emits one warning.
+   * automatically. A connection counts as lost after five seconds of silence. The cache emits one
+   * warning with the reason: immediately if access is denied, and otherwise after 30 seconds.
    */
   get isStale(): boolean {
     return this.#state.kind !== 'current';
@@ -325,9 +334,17 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
 
   #served(isRunning: boolean): void {
     if (this.#state.kind === 'closed') return;
-    if (isRunning) this.#state = { kind: 'current' };
-    else if (!this.isStale) this.#state = { kind: 'stale', since: this.#source.clock.now() };
-    if (isRunning) this.#askProgress();
+    const { clock, onOutage } = this.#source;
+    if (isRunning) {
+      this.#state = { kind: 'current' };
+      this.#cancelOutageTimer?.();
+      this.#askProgress();
+    } else if (!this.isStale) {
+      this.#state = { kind: 'stale', since: clock.now() };
+      this.#cancelOutageTimer = clock.after(outageWarningMs, () => {
+        if (this.#refusal === undefined) onOutage?.();
+      });
+    }
     this.#notify();
   }
 
@@ -362,6 +379,7 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
   #finish(reason: unknown): void {
     if (this.#state.kind === 'closed') return;
     this.#state = { kind: 'closed', since: this.#source.clock.now() - this.staleMs, reason };
+    this.#cancelOutageTimer?.();
     this.#waiters.fail(reason);
     for (const reader of this.#readers) reader.wake?.();
     this.#notify();
@@ -379,7 +397,7 @@ export interface CacheOwner<Shaped> extends Pick<CacheSource<Shaped>, 'shape' | 
   /** Resolves with true if the next attempt may succeed, because the owner selects other ranges. Never rejects. */
   avoidRefusal?(): Promise<boolean>;
   /** Tells a person why the cache is stale. By default, with a warning of the process. */
-  readonly report?: ((refusal: LockstepError) => void) | undefined;
+  readonly report?: ((reason: LockstepError) => void) | undefined;
 }
 
 export interface StartedCache<Shaped> {
@@ -396,7 +414,7 @@ export function startCache<Shaped>(
   options: CacheOptions,
   owner: CacheOwner<Shaped>,
 ): StartedCache<Shaped> {
-  const { shape, beforeChanges, leavesOut, avoidRefusal, report = warnOfRefusal } = owner;
+  const { shape, beforeChanges, leavesOut, avoidRefusal, report = warnOfStaleness } = owner;
   const wire = wireOf(client);
   const { signal, keysOnly = false, timeoutMs = wire.callTimeoutMs, defaults } = options;
   const withDefaults = defaults === undefined ? undefined : defaultValues(selectors[0], defaults);
@@ -429,6 +447,7 @@ export function startCache<Shaped>(
     withDefaults,
     copy: new CopyCheck(client, () => watch.ranges, keysOnly),
     beforeChanges,
+    onOutage: () => report(outageError(wire.isUp ? [] : wire.failures())),
     describe: () => describeFailures(wire.failures()),
   });
   const opened = new Promise<LiveCache<Shaped>>((resolve, reject) => {
@@ -457,9 +476,24 @@ export function startCache<Shaped>(
   return { cache, watch, opened };
 }
 
-function warnOfRefusal({ message }: LockstepError): void {
-  warn(
-    `a LiveCache is stale and will keep its last values until the store accepts its watch again: ${message}`,
+function outageError(failures: Failures): LockstepError {
+  const seconds = outageWarningMs / 1_000;
+  const error = unavailable(`no member has served the watch for ${seconds} seconds`, failures);
+  if (failures.some(([, { fault }]) => fault === 'foreign'))
+    error.message += '; if the cluster was replaced on purpose, restart this program';
+  return error;
+}
+
+function warnOfStaleness({ message }: LockstepError): void {
+  warn(`a LiveCache is stale and will keep its last values until it catches up: ${message}`);
+}
+
+function warnOfFolderName(range: Selector): void {
+  if (typeof range !== 'string' || !range.endsWith('/')) return;
+  const name = JSON.stringify(range);
+  warnOnce(
+    `LiveCache.open() ${range}`,
+    `LiveCache.open(): the key ${name} does not exist; to cache the folder, pass { prefix: ${name} }`,
   );
 }
 

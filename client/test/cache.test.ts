@@ -7,6 +7,7 @@ import {
   type DecodeError,
   InvalidError,
   LiveCache,
+  LiveDocument,
   Space,
   UnavailableError,
 } from '@lockstep/client';
@@ -14,6 +15,7 @@ import { createTestCluster } from '@lockstep/server/testing';
 import { connect, startMember } from '../../test/support/clients.ts';
 import type { FakeMember } from '../../test/support/fake-member.ts';
 import { noUnhandledRejections } from '../../test/support/unhandled.ts';
+import { warningsOf } from '../../test/support/warnings.ts';
 import { FakeClock } from './support/fake-clock.ts';
 
 async function open(
@@ -141,6 +143,59 @@ test('a cache stays up to date after a failover and a compaction, and reports wh
   await cluster.advanceUntil(writer.compact(header.revision));
   await cluster.advanceUntil(cache.waitFor(header.revision, { timeoutMs: 60_000 }));
   assert.deepEqual([cache.isStale, cache.staleMs, cache.get('a/1')?.value], [false, 0, '2']);
+});
+
+test('a cache and a document warn once for each outage that lasts 30 seconds', async (t) => {
+  const warnings = warningsOf(t);
+  const cluster = await createTestCluster();
+  t.after(() => cluster.close());
+  const client = cluster.client();
+  const cache = await LiveCache.open(client, { prefix: 'a/' });
+  const document = await LiveDocument.open(client, 'a/');
+  const outage = async (ms: number): Promise<string[]> => {
+    cluster.cutClients('all', 'refused');
+    await cluster.advance(ms);
+    cluster.restoreClients();
+    await cluster.advance(10_000);
+    assert.deepEqual([cache.isStale, document.isStale], [false, false]);
+    return warnings.splice(0);
+  };
+  assert.deepEqual([await outage(15_000), await outage(15_000)], [[], []]);
+  for (const ms of [31_000, 100_000]) {
+    const [ofCache, ofDocument, ...more] = await outage(ms);
+    assert.match(`${ofCache}`, /LiveCache is stale.* for 30 seconds \(.*refused/i);
+    assert.match(`${ofDocument}`, /LiveDocument for "a\/" is stale.* for 30 seconds \(.*refused/i);
+    assert.deepEqual(more, []);
+  }
+  cluster.cutClients('all', 'refused');
+  await cluster.advance(1_000);
+  cache.close();
+  await cluster.advanceUntil(client.close());
+  await cluster.advance(60_000);
+  assert.deepEqual(warnings, []);
+});
+
+test('a stale cache leaves no timer behind when its client is closed', async (t) => {
+  const member = await startMember(t);
+  const clock = new FakeClock();
+  const client = connect(t, member, { clock });
+  const cache = await LiveCache.open(client, { prefix: 'a/' });
+  const stale = new Promise<void>((resolve) => cache.subscribe(resolve));
+  await Promise.all([member.stop(), stale]);
+  await Promise.all([client.close({ drainMs: 0 }), cache.changes().next()]);
+  assert.equal(clock.timers, 0);
+});
+
+test('LiveCache.open() warns if a string names a folder instead of a key', async (t) => {
+  const warnings = warningsOf(t);
+  const member = await startMember(t);
+  const client = connect(t, member);
+  for (const key of ['config/color', 'real/']) member.put(key, '1');
+  for (const range of ['real/', 'missing', { key: 'config/' }, { prefix: 'empty/' }])
+    await LiveCache.open(client, range);
+  assert.deepEqual(warnings, []);
+  assert.equal((await LiveCache.open(client, 'config/')).size, 0);
+  assert.match(`${warnings}`, /to cache the folder, pass \{ prefix: "config\/" \}$/);
 });
 
 test('waitFor() resolves after a write of the same client, even to a key outside the range', async (t) => {
