@@ -197,11 +197,13 @@ test('text from JSON does not take the place of a word without quotes', async (t
   assertPrints(await run('export', 'w', '--format', 'yaml'), 'country: "no"\n');
 });
 
-test('put warns if its input is empty', async (t) => {
-  const { run } = await start(t);
-  const { exitCode, stderr } = await run('put', 'a');
-  assert.match(stderr, /standard input is empty/);
-  assert.deepEqual([exitCode, (await run('put', 'a', '')).stderr], [0, '']);
+test('put with empty input warns only if it empties a value', async (t) => {
+  const { member, run } = await start(t);
+  member.put('set', 'x');
+  const emptied = await run('put', 'set');
+  assert.match(emptied.stderr, /standard input is empty, so the key is now empty/);
+  assert.deepEqual([emptied.exitCode, (await member.pairs({ key: 'set' }))[0]?.value], [0, '']);
+  for (const key of ['set', 'new']) assertPrints(await run('put', key), 'OK\n');
 });
 
 test('undoing a change also undoes its types, and none of a later change', async (t) => {
@@ -569,6 +571,14 @@ test('the import of an export with --upcase is refused, because it would set not
   assert.equal((await pipe('env', file, 'b', '--yes')).exitCode, 0);
 });
 
+test('an import can change the case of a variable, or add it in another case', async (t) => {
+  const { run, pipe } = await start(t);
+  await pipe('env', 'port=1\n', 'e', '--yes');
+  assert.equal((await pipe('env', 'PORT=1\nhttp_proxy=a\n', 'e', '--yes', '--delete')).exitCode, 0);
+  assert.equal((await pipe('env', 'HTTP_PROXY=b\n', 'e', '--yes')).exitCode, 0);
+  assertPrints(await run('export', 'e', '--format=env'), 'HTTP_PROXY=b\nPORT=1\nhttp_proxy=a\n');
+});
+
 test('an env file has a variable that can run code only if the user permits its name', async (t) => {
   const { folder, run, pipe } = await start(t);
   await pipe('env', 'NODE_OPTIONS=--max-old-space-size=4096\nLD_PRELOAD=x.so\n', 'n', '--yes');
@@ -587,44 +597,83 @@ test('an env file has a variable that can run code only if the user permits its 
   assertEnds(await run('export', 'n', '--permit-variable=PATH'), 1, /requires --format env/);
 });
 
-describe('a user of one subfolder', () => {
+describe('users of one subfolder', () => {
   const member = new CommandedMember();
+  const as = (user, words, input = '') =>
+    lockstep([...words.split(' '), `--user=${user}:secret`], { env: member.env, input });
+  const change = async (user, words, input = '') => {
+    const { stdout } = await as(user, `${words} --output=json`, input);
+    const answer = JSON.parse(`${stdout}`.trim().split('\n').at(-1));
+    return (answer.header ?? answer).revision;
+  };
+  const load = (user, folder, document) =>
+    change(user, `import - ${folder} --format=json --delete --yes`, JSON.stringify(document));
+  const exported = async (folder) => JSON.parse(`${(await as('root', `export ${folder}`)).stdout}`);
 
-  test('can undo her own change, but not that of a user who may have changed the type', async () => {
+  test('undo the changes of others in a folder that nobody imported, without a warning', async () => {
     const auth = new Auth(member.client);
-    for (const name of ['root', 'ada']) {
-      await auth.addRole(name).catch(() => {});
+    await auth.addRole('team');
+    for (const prefix of ['team/a/', 'config/web/'])
+      await auth.grantPermission('team', 'readwrite', { prefix });
+    for (const name of ['root', 'ada', 'bob']) {
       await auth.addUser(name, 'secret');
-      await auth.grantRole(name, name);
+      await auth.grantRole(name, name === 'root' ? 'root' : 'team');
     }
-    await auth.grantPermission('ada', 'readwrite', { prefix: 'team/a/' });
     await auth.enable();
-    const as = (user, words, input = '') =>
-      lockstep([...words.split(' '), `--user=${user}:secret`], { env: member.env, input });
-    const change = async (user, words, input = '') => {
-      const { stdout } = await as(user, `${words} --output=json`, input);
-      const answer = JSON.parse(`${stdout}`.trim().split('\n').at(-1));
-      return (answer.header ?? answer).revision;
-    };
-    const exported = async () => JSON.parse(`${(await as('root', 'export team/')).stdout}`);
-    const first = { a: { port: 80, tag: '1.10' } };
-    await change('root', 'import - team/ --format=json --yes', JSON.stringify(first));
-    for (const [words, selection] of [
-      ['put team/a/port 81', 'team/a/port --exact'],
-      ['put team/a/tag 1.20', 'team/a/'],
-      ['del team/a/tag', 'team/a/'],
+    await change('ada', 'put config/web/limit 5');
+    const first = await change('ada', 'put config/web/checkout true');
+    for (const [words, undo] of [
+      ['put config/web/checkout false', (at) => `config/web/ --change=${at}`],
+      ['put config/web/checkout false', () => `config/web/ --rev=${first}`],
+      ['del config/web/limit', () => `config/web/limit --exact --rev=${first}`],
     ]) {
-      const undone = await as(
-        'ada',
-        `revert ${selection} --yes --change=${await change('ada', words)}`,
+      const undone = await as('bob', `revert ${undo(await change('ada', words))} --yes`);
+      const { stdout, stderr } = await as('bob', 'export config/web/');
+      assert.deepEqual(
+        [undone.exitCode, undone.stderr, stderr, JSON.parse(`${stdout}`)],
+        [0, '', '', { checkout: true, limit: 5 }],
       );
-      assert.deepEqual([undone.exitCode, undone.stderr, await exported()], [0, '', first]);
     }
-    const retyped = await change('root', 'import - team/ --format=json --yes', '{"a": {"tag": 2}}');
-    assertEnds(
-      await as('ada', `revert team/a/ --yes --change=${retyped}`),
-      1,
-      /cannot tell whether/,
-    );
+    assertPrints(await as('root', 'get config/web/.lockstep-document'), '');
+  });
+
+  test('keep the types of an import that they cannot read', async () => {
+    const first = { a: { port: 80, tag: '1.10' } };
+    await load('root', 'team/', first);
+    for (const [write, selection] of [
+      [() => change('ada', 'put team/a/port 81'), 'team/a/port --exact'],
+      [() => change('ada', 'put team/a/tag 1.20'), 'team/a/'],
+      [() => change('ada', 'del team/a/tag'), 'team/a/'],
+      [() => load('ada', 'team/a/', { port: '81', tag: 2 }), 'team/a/'],
+      [() => load('root', 'team/', { a: { port: 81, tag: '1.20' } }), 'team/a/'],
+    ]) {
+      const undone = await as('bob', `revert ${selection} --yes --change=${await write()}`);
+      assert.deepEqual([undone.exitCode, await exported('team/')], [0, first], undone.stderr);
+    }
+  });
+
+  test('restore the bytes with a warning if such an import may have changed a type', async () => {
+    const retyped = await load('root', 'team/', { a: { port: 81, tag: 2 } });
+    const { exitCode, stderr } = await as('ada', `revert team/a/ --yes --change=${retyped}`);
+    assert.equal(exitCode, 0);
+    assert.match(stderr, /cannot tell whether team\/a\/.* read team\/.lockstep-document/);
+    assertPrints(await as('root', 'get team/a/tag --print-value-only'), '1.10\n');
+  });
+
+  test('undo a change between a value and a section if they can only read the types', async () => {
+    await as('root', 'role grant-permission team read team/.lockstep-document');
+    for (const [before, after] of [
+      [{ db: { pin: '1' } }, { db: 2 }],
+      [{ db: '1' }, { db: { pin: 2 } }],
+    ]) {
+      await load('root', 'team/', { a: before });
+      const at = await load('root', 'team/', { a: after });
+      const { exitCode, stderr } = await as('ada', `revert team/a/ --yes --change=${at}`);
+      assert.deepEqual([exitCode, stderr], [0, '']);
+      assert.deepEqual(
+        [await exported('team/'), await exported('team/a/')],
+        [{ a: before }, before],
+      );
+    }
   });
 });

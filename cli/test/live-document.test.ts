@@ -4,10 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
-import { Auth, Client, LiveDocument, pause } from '@lockstep/client';
+import { Auth, Client, LiveDocument, op, pause } from '@lockstep/client';
 import { connect, startMember } from '../../test/support/clients.ts';
 import { lockstep, startLockstep } from '../../test/support/command.ts';
 import { CommandedMember } from '../../test/support/commanded-member.ts';
+import { warningsOf } from '../../test/support/warnings.ts';
 
 async function start(t) {
   const member = await startMember(t);
@@ -24,7 +25,7 @@ async function start(t) {
     await live.waitFor((await client.range('any')).header.revision);
     return live.value;
   };
-  return { client, env, run, load, settled };
+  return { member, client, env, run, load, settled };
 }
 
 test('a live document is what was imported, and changes once for each import', async (t) => {
@@ -97,6 +98,65 @@ test('digits that override a text default stay text if a number would change the
   assert.deepEqual(await settled(live), { ...own, port: 80, ratio: 2.5 });
 });
 
+test('a number that JavaScript cannot hold causes one warning with its key', async (t) => {
+  const warnings = warningsOf(t);
+  const { client, load, settled } = await start(t);
+  await load('app', { id: '1234567890123456789' });
+  await using live = await LiveDocument.open(client, 'app', { defaults: 'common' });
+  const put = async (key, text) => {
+    await client.put(key, text);
+    await settled(live);
+    return warnings
+      .splice(0)
+      .map((one) => /number in (\S+), .*store it as a string/.exec(one)?.[1]);
+  };
+  for (const text of [
+    '9007199254740992',
+    '1000000000000000000000000',
+    '6.0220e123',
+    '3.14159265358979323846',
+    '"1234567890123456789"',
+    '1234567890123456789x',
+  ])
+    assert.deepEqual(await put('app/fine', text), [], text);
+  for (const [key, text] of [
+    ['app/channel', '1234567890123456789'],
+    ['app/commit', '12e4567'],
+    ['app/db/shards', '[1, {"id": -9007199254740993}]'],
+    ['app/owner', '{"user": {"id": 1234567890123456789}}'],
+    ['common/account', '1234567890123456789'],
+  ])
+    assert.deepEqual(await put(key, text), [key]);
+  assert.deepEqual(await put('app/fine', '1'), []);
+  assert.deepEqual([live.value.channel, live.value.commit], [1234567890123456800, Infinity]);
+});
+
+for (const [what, folder, imported, document, value, isStale] of [
+  ['its folder', 'app/', 'app/', { db: { port: 2 } }, { db: { port: 2 } }, false],
+  ['the file around it', 'app/db/', 'app/', { db: { port: 2 } }, { port: 2 }, false],
+  ['a file that has dropped its section', 'app/db/', 'app/', { tag: 'x' }, {}, false],
+  ['a subfolder', 'app/', 'app/db/', { port: 2 }, { db: { port: 2 }, tag: '1.10' }, true],
+  ['an unrelated file above it', 'app/db/', '', { other: 1 }, { pin: '1', late: true }, true],
+] as const) {
+  test(`after data loss, a document drops only what an import of ${what} replaces`, async (t) => {
+    const warnings = warningsOf(t);
+    const { member, client, run, load, settled } = await start(t);
+    member.historyId = '1';
+    await load('app', { db: { pin: '1' }, tag: '1.10' });
+    await client.put('app/db/late', 'true');
+    await using live = await LiveDocument.open(client, folder);
+    const next = await member.replace({ historyId: '2' });
+    t.after(() => next.stop());
+    while (warnings.length === 0) await pause(client.clock, 5);
+    await run(['import', '-', imported, '--format=json', '--yes'], JSON.stringify(document));
+    assert.deepEqual([await settled(live), live.isStale], [value, isStale]);
+    assert.match(
+      `${warnings}`,
+      /^LiveDocument for \S+ is stale because the store lost its data[^,]*$/,
+    );
+  });
+}
+
 for (const [older, newer, expected] of [
   ['db/host', 'db', { db: { host: 'first' } }],
   ['db', 'db/host', { db: 'first' }],
@@ -164,8 +224,7 @@ describe('with users', () => {
 
   test('keys without a place are named, and the right to read the folder is enough', async (t) => {
     const { client } = member;
-    await client.put('c/app/a', '1');
-    await client.put('c/app/a/b', '2');
+    await client.txn({ success: [op.put('c/app/a', '1'), op.put('c/app/a/b', '2')] });
     await client.put('c/app/logo', Uint8Array.of(0xff));
     const auth = new Auth(client);
     await auth.addUser('root', 'secret');

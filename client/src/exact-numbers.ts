@@ -28,7 +28,7 @@ const originals = Symbol('original numbers');
 type Holder = Record<string, unknown> & { [originals]?: Originals };
 
 /** Numbers with up to 15 digits are exact, unless the exponent is extreme. */
-const mayBeRounded = /[\d.]{16}|e[+-]?\d{3}/i;
+export const mayBeRounded = /[\d.]{16}|e[+-]?\d{3}/i;
 const tokens = /\\.|"|-?\d[\d.eE+-]*/g;
 /** Begins the strings that stand for numbers while JSON is parsed or written. No other string begins with it. */
 const mark = `number ${Math.random()} `;

@@ -34,7 +34,6 @@ export async function revertKeys(
         until,
         isOwn,
         isPartial,
-        user: context.auth && 'name' in context.auth ? context.auth.name : undefined,
         note,
       });
       if (moment instanceof Date && !(await hadKeys(client, selector, moment))) {

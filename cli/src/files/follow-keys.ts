@@ -3,7 +3,6 @@ import { readFile, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { type Client, type KeyValue, LockstepError } from '@lockstep/client';
 import {
-  doubtOfTypes,
   type FollowedFolders,
   folderPrefix,
   followFolders,
@@ -22,6 +21,7 @@ import {
   listed,
   type NamedValue,
   namedValue,
+  typeWarning,
 } from '@lockstep/editing';
 import type { FileOptions, Shape } from '@lockstep/editing/write';
 import { HookCommand } from '../hook/hook-command.ts';
@@ -273,10 +273,7 @@ function warningsOf(
       : [''];
   return folders.flatMap(({ prefix, values, outer }, at) => {
     if (values.length === 0 && isFirst) return `no keys found under "${prefix}"${results[at]}`;
-    if (hidden.length === 0) return [];
-    const texts = new Map(values.map(({ name = '', value }) => [name, textOf(value) ?? '']));
-    const doubt = doubtOfTypes(prefix, { values: texts, outer }, hidden);
-    return doubt === undefined ? [] : printableText(doubt);
+    return typeWarning(prefix, values, outer, hidden) ?? [];
   });
 }
 

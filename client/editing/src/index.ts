@@ -26,5 +26,6 @@ export {
   layeredValues,
   type NamedValue,
   namedValue,
+  typeWarning,
 } from './documents/named-value.ts';
 export { listed } from './printable.ts';

@@ -53,22 +53,35 @@ export function grantCommand(right: 'read' | 'readwrite', key: string): string {
     : `lockstep role grant-permission ROLE readwrite ${word}`;
 }
 
-/** Returns a warning if a folder may be part of a document whose types the user cannot read. */
+/**
+ * Returns a warning if a folder may be part of a document whose types the user cannot read. Values
+ * that were written one at a time are taken to be no part of one, unless a number would change them.
+ * @param matters selects the names whose types the caller needs.
+ */
 export function doubtOfTypes(
   folder: string,
-  { values, outer }: Layer,
+  { values, outer, createRevisionOf }: AgedLayer,
   hidden: readonly string[],
+  matters: (name: string) => boolean = () => true,
 ): string | undefined {
   const cure = cureOfDoubt(folder, hidden);
   if (cure === undefined) return undefined;
   const kinds = kindsIn(wholeShape(values, outer));
+  const untyped = [...values].filter(
+    ([name]) => !kinds.has(name) && describedFolder(name) === undefined,
+  );
+  const isImported = looksImported(untyped.map(([name]) => createRevisionOf(name)));
   const isInDoubt = ([name, text]: readonly [string, string]): boolean =>
-    !kinds.has(name) &&
-    describedFolder(name) === undefined &&
-    valueIn(text) !== valueIn(text, textKind);
-  const [name] = [...values].find(isInDoubt) ?? [];
+    matters(name) &&
+    (isImported ? valueIn(text) !== valueIn(text, textKind) : isChangedAsNumber(text));
+  const [name] = untyped.find(isInDoubt) ?? [];
   if (name === undefined) return undefined;
   return `cannot tell whether ${folder}${name} and other values are strings, ${cure}`;
+}
+
+/** A user who cannot read the shape of an import sees only that several keys share a revision. */
+export function looksImported(revisions: readonly number[]): boolean {
+  return new Set(revisions).size < revisions.length;
 }
 
 /** Returns the document of the own keys, in which the defaults have the names that it lacks. Each value keeps its type. */

@@ -4,15 +4,15 @@ import type { CallOptions } from '../calls/call.ts';
 import type { Client } from '../client.ts';
 import type { Clock } from '../clock.ts';
 import { invalid } from '../errors.ts';
+import { mayBeRounded } from '../exact-numbers.ts';
 import { checkedClient } from '../for-recipes.ts';
 import { checkedOptions, type OptionRules, rule } from '../option-rules.ts';
 import { warn } from '../option-warnings.ts';
-import { isKeyOfTypes } from '../space-keys.ts';
 import { folderPrefix, jsonText } from './document.ts';
 import { type FollowedFolders, followFolders, outerIn, settingsAmong } from './followed-folders.ts';
+import { inexactKeys } from './inexact-numbers.ts';
 import { type AgedLayer, doubtOfTypes, layeredDocument } from './layers.ts';
 import { LostKeys } from './lost-keys.ts';
-import { joined } from './shape.ts';
 
 export interface DocumentOptions extends CallOptions {
   /**
@@ -27,6 +27,8 @@ const optionRules: OptionRules<DocumentOptions> = {
   signal: rule.signal,
   defaults: rule.filledText,
 };
+
+const namedKeysMax = 10;
 
 interface Content<Value> {
   readonly text: string;
@@ -50,6 +52,8 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
   readonly #folders: readonly string[];
   /** What the warnings of the present document are about, so that each is given once. */
   #troubles: ReadonlySet<string> = new Set();
+  /** The keys with numbers that JavaScript cannot hold, which have had their warning. */
+  #inexact: ReadonlySet<string> = new Set();
   #content: Content<Value> | undefined;
   #isOutdated = true;
 
@@ -71,17 +75,23 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     const others = defaults === undefined ? undefined : folderPrefix(defaults);
     const folders = others === undefined ? [prefix] : [prefix, others];
     const lost = new LostKeys(client, folders);
-    let cache: LiveCache | undefined;
-    const followed = await followFolders(client, [prefix, others], {
+    let followed: FollowedFolders | undefined;
+    followed = await followFolders(client, [prefix, others], {
       ...call,
       withShapes: true,
-      beforeChanges: (changes) => lost.apply(changes, () => cache?.entries() ?? []),
+      beforeChanges(changes) {
+        const wasComplete = lost.keys.size === 0;
+        lost.apply(changes, followed);
+        if (wasComplete && lost.keys.size > 0)
+          warn(
+            `LiveDocument for "${prefix}" is stale because the store lost its data; each value is kept until its key is written again or the folder is imported`,
+          );
+      },
       report: ({ message }) =>
         warn(
-          `LiveDocument for "${prefix}" is stale and will keep its last value until the store accepts its watch again: ${message}`,
+          `LiveDocument for "${prefix}" is stale and will keep its last value until it catches up: ${message}`,
         ),
     });
-    cache = followed.cache;
     return new LiveDocument(followed, lost, folders, client.clock);
   }
 
@@ -102,7 +112,10 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     this.#current();
   }
 
-  /** The document at a single revision. It is frozen, and keeps its identity until it changes. */
+  /**
+   * The document at a single revision. It is frozen, and keeps its identity until it changes. If a
+   * number is too large for JavaScript to hold exactly, the document emits one warning.
+   */
   get value(): Value {
     return this.#current().value;
   }
@@ -121,7 +134,7 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
 
   /**
    * Like {@link LiveCache.isStale}, but also true after the store loses its data. In that case,
-   * `value` retains each lost key until it is written again.
+   * `value` retains each lost key until it is written again or its folder is imported.
    */
   get isStale(): boolean {
     return this.#cache.isStale || this.#lost.keys.size > 0;
@@ -180,8 +193,11 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     const layers = this.#folders.map((folder) => this.#layerOf(folder, omitted));
     const { document, displaced } = layeredDocument(layers[0] as AgedLayer, layers[1]);
     for (const name of displaced) omitted.push(this.#folders[0] + name);
-    this.#warnOfTroubles(layers, displaced);
     const text = jsonText(document);
+    this.#warnOfTroubles(layers, displaced);
+    this.#warnOfInexact(
+      mayBeRounded.test(text) ? inexactKeys(document, this.#folders, layers) : new Set(),
+    );
     const value: Value =
       text === this.#content?.text
         ? this.#content.value
@@ -192,27 +208,33 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
   }
 
   #layerOf(folder: string, omitted: string[]): AgedLayer {
-    const lost = [...this.#lost.keys.values()].filter((kv) => !isKeyOfTypes(kv));
+    const lost = this.#lost.keys;
     const values = new Map<string, string>();
-    for (const kv of settingsAmong([...this.#cache.entries(), ...lost], folder)) {
+    for (const kv of settingsAmong([...this.#cache.entries(), ...lost.values()], folder)) {
       const { wireKey: key, wireValue: value } = kv;
       if (typeof key !== 'string' || kv.lease !== noLease) continue;
       if (typeof value === 'string') values.set(key.slice(folder.length), value);
       else omitted.push(key);
     }
-    const others = new Map([
-      ...(this.#followed.formerShapes ?? []),
-      ...lost.map((kv) => [kv.key, kv] as const),
-    ]);
-    const outer = outerIn(this.#cache, folder, others);
-    const former = this.#lost.shapeOf(folder, values);
+    const others = new Map([...(this.#followed.formerShapes ?? []), ...lost]);
     return {
       values,
-      outer: former && outer ? joined(former, outer) : (former ?? outer),
+      outer: outerIn(this.#cache, folder, others),
       // A lost key gives way to any key that exists.
       createRevisionOf: (name) =>
-        this.#cache.get(folder + name)?.createRevision ?? Number.MAX_SAFE_INTEGER,
+        this.#cache.get(folder + name)?.createRevision ??
+        2 ** 52 + (lost.get(folder + name)?.createRevision ?? 0),
     };
+  }
+
+  #warnOfInexact(keys: ReadonlySet<string>): void {
+    const added = [...keys].filter((key) => !this.#inexact.has(key));
+    this.#inexact = keys;
+    if (added.length === 0) return;
+    const more = added.length > namedKeysMax ? ` and ${added.length - namedKeysMax} more keys` : '';
+    warn(
+      `LiveDocument cannot represent a number in ${added.slice(0, namedKeysMax).join(', ')}${more}, which JavaScript rounds or turns into Infinity; to keep its digits, store it as a string, in double quotes`,
+    );
   }
 
   #warnOfTroubles(layers: readonly AgedLayer[], displaced: readonly string[]): void {
@@ -225,10 +247,6 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     if (displaced.length > 0) {
       const why = 'it conflicts with another key or is nested too deeply';
       troubles.set('places', `omits ${prefix}${displaced[0]}: ${why}`);
-    }
-    if (this.#lost.keys.size > 0) {
-      const text = `for "${prefix}" is stale because the store lost its data; each value is kept until its key is written again`;
-      troubles.set('loss', text);
     }
     for (const [id, text] of troubles) if (!this.#troubles.has(id)) warn(`LiveDocument ${text}`);
     this.#troubles = new Set(troubles.keys());

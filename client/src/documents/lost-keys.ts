@@ -5,11 +5,14 @@ import { historyOf, isStoreRestored } from '../for-recipes.ts';
 import type { KeyValue } from '../key-value.ts';
 import type { KeyChanges } from '../watch/follow.ts';
 import { describedFolder } from './document.ts';
-import { type Values, wholeShape } from './document-keys.ts';
-import { settingsAmong } from './followed-folders.ts';
-import { emptyShape, outerShape, type Shape, shapeOf } from './shape.ts';
+import { type FollowedFolders, settingsAmong } from './followed-folders.ts';
+import { looksImported } from './layers.ts';
+import { describedBy, shapeOf } from './shape.ts';
 
-/** Keeps the keys of a document that the store has lost, until they exist again. Nobody has deleted them. */
+/**
+ * Keeps the keys of a document that the store has lost, until they are written again or their folder
+ * is imported. A single `put` must not remove all other settings from a running program.
+ */
 export class LostKeys {
   readonly #client: Client;
   readonly #folders: readonly string[];
@@ -22,42 +25,24 @@ export class LostKeys {
     this.#folders = folders;
   }
 
-  /** The values that have no key yet, and all shapes from before the loss, which know their types. */
+  /** The lost values, and the lost shapes that have their types. */
   get keys(): ReadonlyMap<string, KeyValue> {
     return this.#keys;
   }
 
-  /** Returns what the lost shapes say about the values of a folder. A new import may not know all of them. */
-  shapeOf(folder: string, values: Values): Shape | undefined {
-    if (this.#keys.size === 0) return undefined;
-    const former = new Map([...values].filter(([name]) => describedFolder(name) === undefined));
-    const above = new Map<string, Shape>();
-    for (const [key, { wireValue: text }] of this.#keys) {
-      const described = describedFolder(key);
-      if (described === undefined || typeof text !== 'string') continue;
-      if (described.startsWith(folder)) former.set(key.slice(folder.length), text);
-      else if (folder.startsWith(described)) above.set(described, shapeOf(text) ?? emptyShape);
-    }
-    const outermostFirst = new Map([...above].sort(([one], [other]) => one.length - other.length));
-    return wholeShape(
-      former,
-      outerShape(outermostFirst, folder, (key) => values.has(key.slice(folder.length))),
-    );
-  }
-
-  /** @param before the keys to which the changes apply. */
-  apply({ events, isFirst }: KeyChanges, before: () => Iterable<KeyValue>): void {
+  /** @param followed what the changes apply to; undefined while it is first loaded. */
+  apply({ events, isFirst }: KeyChanges, followed: FollowedFolders | undefined): void {
     if (!isFirst && this.#keys.size === 0) return;
     const history = historyOf(this.#client);
     const puts = events.flatMap(({ type, kv }) => (type === 'put' ? kv : []));
     if (isFirst) {
-      const all = [...this.#keys.values(), ...before()];
+      const all = [...this.#keys.values(), ...(followed?.cache.entries() ?? [])];
       const [was, is] = [this.#history?.historyId, history?.historyId];
       // A new store may tell its id only with a later heartbeat.
       const isNewStore = was !== undefined && was !== is;
       // A store without such ids shows its loss by an empty folder.
       const isEmptied = (folder: string): boolean =>
-        hasValues(all, folder) && !hasValues(puts, folder);
+        valuesAmong(all, folder).length > 0 && valuesAmong(puts, folder).length === 0;
       const isLoss = isNewStore || this.#folders.some(isEmptied);
       // A gateway has no such ids, and cannot tell a restore from a loss.
       const isRestored = (was ?? is) !== undefined && isStoreRestored(this.#client);
@@ -66,17 +51,37 @@ export class LostKeys {
         lost.flatMap((kv) => (typeof kv.wireKey === 'string' ? [[kv.wireKey, kv]] : [])),
       );
     }
-    for (const { wireKey } of puts)
-      if (typeof wireKey === 'string' && describedFolder(wireKey) === undefined)
-        this.#keys.delete(wireKey);
-    if (this.#folders.some((folder) => hasValues(this.#keys.values(), folder))) return;
+    const imported = this.#folders.flatMap((folder) =>
+      this.#importedParts(folder, puts, followed?.hidden ?? []),
+    );
+    for (const key of imported.length > 0 ? this.#keys.keys() : [])
+      if (imported.some((part) => key.startsWith(part))) this.#keys.delete(key);
+    for (const { wireKey } of puts) if (typeof wireKey === 'string') this.#keys.delete(wireKey);
+    if (this.#folders.some((folder) => valuesAmong(this.#keys.values(), folder).length > 0)) return;
     this.#keys.clear();
     this.#history = history;
   }
+
+  /** Returns the folder, or those of its subfolders, that these writes have imported. */
+  #importedParts(folder: string, puts: readonly KeyValue[], hidden: readonly string[]): string[] {
+    if (hidden.length > 0 && looksImported(valuesAmong(puts, folder).map((kv) => kv.modRevision)))
+      return [folder];
+    return puts.flatMap((kv) => {
+      const described = typeof kv.wireKey === 'string' ? describedFolder(kv.wireKey) : undefined;
+      if (described?.startsWith(folder)) return described;
+      if (described === undefined || !folder.startsWith(described)) return [];
+      // An import further up counts only if the folder is, or was, a section of its file.
+      const hasSection = [kv, this.#keys.get(kv.key)].some((one) => {
+        const shape = typeof one?.wireValue === 'string' ? shapeOf(one.wireValue) : undefined;
+        return shape && describedBy(new Map([[described, shape]]), folder);
+      });
+      return hasSection ? folder : [];
+    });
+  }
 }
 
-function hasValues(keys: Iterable<KeyValue>, folder: string): boolean {
-  return settingsAmong(keys, folder).some(
+function valuesAmong(keys: Iterable<KeyValue>, folder: string): KeyValue[] {
+  return settingsAmong(keys, folder).filter(
     ({ wireKey, lease }) =>
       typeof wireKey === 'string' && lease === noLease && describedFolder(wireKey) === undefined,
   );

@@ -44,8 +44,6 @@ export interface Choices {
   readonly revision?: number | undefined;
   /** Whether to restore the known keys if the store no longer knows all. */
   readonly isPartial: boolean;
-  /** The name with which the user has logged in. */
-  readonly user?: string | undefined;
 }
 
 /** Returns the folder or key that a job writes to. */
@@ -99,19 +97,14 @@ export async function comparisonOf(
 async function reversal(
   client: Client,
   { kind, from, exact, revision }: Exclude<Job, { kind: 'undo' }>,
-  {
-    time,
-    revision: chosen,
-    isPartial,
-    user,
-  }: Pick<Choices, 'time' | 'revision' | 'isPartial' | 'user'>,
+  { time, revision: chosen, isPartial }: Pick<Choices, 'time' | 'revision' | 'isPartial'>,
   note: (sentence: string) => void,
 ): Promise<Comparison | undefined> {
   const until = kind === 'revert' ? revision : undefined;
   const moment = until !== undefined ? until - 1 : (revision ?? chosen ?? (time && new Date(time)));
   if (!moment) return undefined;
   const selector = exact ? { key: from } : { prefix: from };
-  const request = { selector, moment, until, isPartial, user, note };
+  const request = { selector, moment, until, isPartial, note };
   const comparison = await revertComparison(client, request);
   if (kind === 'revert') return comparison;
   const isOfSchema = (one: Difference): boolean =>

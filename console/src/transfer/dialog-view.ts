@@ -33,7 +33,7 @@ const formatField = { name: 'format', legend: 'Format' };
 const previewCharactersMax = 50_000;
 
 export function showTransfer(console: Console, job: Job): void {
-  const transfer = new Transfer(console.client, job, console.changed, console.currentUser.name);
+  const transfer = new Transfer(console.client, job, console.changed);
   let moments: readonly Moment[] = [];
   if (job.kind === 'restore' && !job.exact) {
     // Without them, the user can still enter a time.

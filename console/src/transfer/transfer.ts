@@ -43,7 +43,7 @@ export class Transfer {
   #hidesText = false;
   #stop = new AbortController();
 
-  constructor(client: Client, job: Job, changed: () => void, user?: string) {
+  constructor(client: Client, job: Job, changed: () => void) {
     this.job = job;
     this.#client = client;
     this.#changed = changed;
@@ -56,7 +56,6 @@ export class Transfer {
       format: 'json',
       time: undefined,
       isPartial: false,
-      user,
     };
     this.compare();
   }

@@ -13,6 +13,7 @@ import { startMember } from '@lockstep/server';
 import fc from 'fast-check';
 import { lockstep, startLockstep } from '../../support/command.ts';
 import { freePorts } from '../../support/ports.ts';
+import { warningsOf } from '../../support/warnings.ts';
 
 const speed = 25;
 const never = 1e9;
@@ -35,6 +36,15 @@ async function eventually(read, expected) {
   assert.deepEqual(read(), expected);
 }
 
+async function addUsers(auth) {
+  await auth.addRole('ada');
+  await auth.grantPermission('ada', 'read', { prefix: 'config/' });
+  for (const name of ['root', 'ada']) {
+    await auth.addUser(name, 'secret');
+    await auth.grantRole(name, name);
+  }
+}
+
 /** A member with the users root and ada, who may read `config/`. Authentication is not enabled. */
 async function startStore() {
   const home = mkdtempSync(join(tmpdir(), 'lockstep-readers-'));
@@ -55,12 +65,7 @@ async function startStore() {
     auth: { name: 'root', password: 'secret' },
   });
   const auth = new Auth(root);
-  await auth.addRole('ada');
-  await auth.grantPermission('ada', 'read', { prefix: 'config/' });
-  for (const name of ['root', 'ada']) {
-    await auth.addUser(name, 'secret');
-    await auth.grantRole(name, name);
-  }
+  await addUsers(auth);
   const env = {
     LOCKSTEP_ENDPOINTS: endpoints,
     LOCKSTEP_USER: 'root:secret',
@@ -265,7 +270,9 @@ test('files follows its folder through auth enable and a lost right', async () =
 });
 
 test('a document keeps what the store has lost, until it is written or restored', async (t) => {
-  const warned = t.mock.method(process, 'emitWarning', () => {});
+  const all = warningsOf(t);
+  // On the reader's fast clock, replacing the store can count as a long outage.
+  const warnings = () => all.filter((text) => !text.includes('for 30 seconds'));
   await using store = await startStore();
   await store.load({ tag: '1.10', port: 1 });
   await store.save();
@@ -280,7 +287,7 @@ test('a document keeps what the store has lost, until it is written or restored'
   await store.replace('loss');
   await put('port', '3');
   assert.deepEqual(seen(), [{ tag: '1.10', port: 3, late: true }, true]);
-  assert.match(warned.mock.calls[0].arguments[0], /the store lost its data/);
+  assert.match(warnings()[0], /the store lost its data/);
   // A client takes a later empty store for its own only if it has learned the id of this history.
   await eventually(() => typeof historyOf(client).historyId, 'string');
   await store.replace('restore');
@@ -289,10 +296,10 @@ test('a document keeps what the store has lost, until it is written or restored'
   await put('port', '4');
   await put('tag', 'v2');
   await eventually(seen, [{ port: 4, tag: 'v2' }, false]);
-  assert.equal(warned.mock.callCount(), 2);
+  assert.equal(warnings().length, 2);
 });
 
-test('readers that come late follow a restore, and keep the types of what is lost', async (t) => {
+test('readers that come late follow a restore, and an import after data loss', async (t) => {
   t.mock.method(process, 'emitWarning', () => {});
   await using store = await startStore();
   await store.load({ host: 'good', db: { pin: '1234' }, old: '1.20' });
@@ -321,12 +328,33 @@ test('readers that come late follow a restore, and keep the types of what is los
   const part = await LiveDocument.open(client, 'config/db/');
   gate = store.replace('loss').then(() => store.load({ host: 'new', db: { port: 1 } }));
   await gate;
-  const db = { pin: '1234', port: 1 };
-  await eventually(
-    () => [live.value, part.value, live.isStale],
-    [{ host: 'new', db, old: '1.20' }, db, true],
-  );
+  const db = { port: 1 };
+  await eventually(() => [live.value, part.value, live.isStale], [{ host: 'new', db }, db, false]);
   assert.deepEqual(await written(), [restored, false]);
+});
+
+test('after data loss, a document follows an import whose types it cannot read', async (t) => {
+  t.mock.method(process, 'emitWarning', () => {});
+  await using store = await startStore();
+  const { auth, root } = store;
+  const restrict = async () => {
+    await auth.grantPermission('ada', 'read', { prefix: 'config/web/' });
+    await auth.revokePermission('ada', { prefix: 'config/' });
+    await auth.enable();
+  };
+  await store.load({ web: { host: 'old', maintenance: true } });
+  await restrict();
+  await using client = ada(store.endpoints);
+  const live = await LiveDocument.open(client, 'config/web/');
+  const seen = () => [live.value, live.isStale];
+  await eventually(() => typeof historyOf(client).historyId, 'string');
+  await store.replace('loss');
+  await addUsers(auth);
+  await restrict();
+  await root.put('config/web/host', 'put');
+  await eventually(seen, [{ host: 'put', maintenance: true }, true]);
+  await store.load({ web: { host: 'new', port: 1 } });
+  await eventually(seen, [{ host: 'new', port: 1 }, false]);
 });
 
 test('a document follows a restore that lacks its whole folder', async (t) => {

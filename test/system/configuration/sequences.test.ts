@@ -5,13 +5,22 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Auth, Client, LiveDocument } from '@lockstep/client';
-import { documentOf } from '@lockstep/client/internal';
+import { documentOf, kindsIn } from '@lockstep/client/internal';
 import fc from 'fast-check';
 import { lockstep, type Outcome } from '../../support/command.ts';
 import { startGateways } from '../../support/gateways.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 import { startCluster } from '../../support/real-cluster.ts';
-import { commandOf, isTree, type Moment, type Step, steps, tree, type User } from './model.ts';
+import {
+  commandOf,
+  isTree,
+  type Moment,
+  type Step,
+  steps,
+  type Tree,
+  tree,
+  type User,
+} from './model.ts';
 
 interface Store {
   readonly root: Client;
@@ -80,13 +89,21 @@ async function play(
       continue;
     const before = await revisions();
     const outcome = await run(step.user, [...words, '--output=json'], file);
-    const isInDoubt = outcome.stderr.includes(`ROLE ${lacking[step.user]} m/.lockstep-document`);
+    const isUndo = words[0] === 'revert';
+    const isInDoubt =
+      !isUndo && outcome.stderr.includes(`ROLE ${lacking[step.user]} m/.lockstep-document`);
     if (section === undefined || isInDoubt) {
       assert.match(outcome.stderr, /nothing was written/);
       assert.deepEqual([outcome.exitCode, await revisions()], [1, before]);
       continue;
     }
     assert.equal(outcome.exitCode, 0, outcome.stderr);
+    if (isUndo && step.user === 'part' && (await hasNewerTypes(root, words))) {
+      // This user cannot see which types the values had, and restores only their bytes.
+      const stored = [...(await valuesIn(root, words[1]))].filter(([name]) => !isShape(name));
+      assert.deepEqual(Object.fromEntries(stored), Object.fromEntries(storedAs(section)));
+      return;
+    }
     // This user cannot know that a word must stay text when digits replace it.
     hasPlainWords ||= step.user === 'part' && !['import', 'put'].includes(step.verb);
     const { a, b } = (past.at(-1) as Moment).document;
@@ -105,10 +122,42 @@ async function play(
       '--nested',
       '--once',
     ]);
-    if (user === 'part' && stderr.includes('cannot read the type metadata')) continue;
+    const isWarned = stderr.includes('cannot read the type metadata');
+    if (user === 'part' && (isWarned || (await looksPut(root, 'm/a/')))) continue;
     assert.deepEqual(JSON.parse(readFileSync(path, 'utf8')), document.a);
   }
   assert.deepEqual(JSON.parse(`${(await run('root', ['export', 'm/'])).stdout}`), document);
+}
+
+const isShape = (name: string): boolean => name.endsWith('.lockstep-document');
+
+async function valuesIn(root: Client, prefix: string): Promise<Map<string, string>> {
+  const { kvs } = await root.range({ prefix });
+  return new Map(kvs.map(({ key, value }) => [key.slice(prefix.length), value]));
+}
+
+function storedAs(section: Tree, before = ''): (readonly [string, string])[] {
+  return Object.entries(section).flatMap(([name, value]) =>
+    isTree(value)
+      ? storedAs(value, `${before}${name}/`)
+      : [[before + name, typeof value === 'string' ? value : JSON.stringify(value)] as const],
+  );
+}
+
+/** Returns whether the types of the whole document were written after the target of a revert. */
+async function hasNewerTypes(root: Client, words: readonly string[]): Promise<boolean> {
+  const [flag, revision] = words[2].split('=');
+  const target = Number(revision) - (flag === '--change' ? 1 : 0);
+  return (await root.get('m/.lockstep-document')).modRevision > target;
+}
+
+/** Returns whether `put` could have created the values whose types are only in `m/`. */
+async function looksPut(root: Client, prefix: string): Promise<boolean> {
+  const typed = kindsIn(documentOf(await valuesIn(root, prefix)).shape);
+  const revisions = (await root.range({ prefix })).kvs
+    .filter(({ key }) => !isShape(key) && !typed.has(key.slice(prefix.length)))
+    .map(({ createRevision }) => createRevision);
+  return revisions.length > 0 && new Set(revisions).size === revisions.length;
 }
 
 /** Reads the document and each of its sections as a folder of its own. */

@@ -8,8 +8,8 @@ import {
   type WatchSelector,
 } from '@lockstep/client';
 import {
-  cureOfDoubt,
   deniedAmong,
+  doubtOfTypes,
   isAlwaysText,
   jobOfKey,
   shapeName,
@@ -34,15 +34,9 @@ import {
   reordered,
   typedValue,
 } from '../entries/entries.ts';
-import {
-  currentKey,
-  type Folder,
-  readEntries,
-  refuseDoubt,
-  settingsAmong,
-} from '../entries/read-entries.ts';
+import { currentKey, type Folder, readEntries, settingsAmong } from '../entries/read-entries.ts';
 import { writeEntries } from '../entries/write-entries.ts';
-import { listed, printable, textOf } from '../printable.ts';
+import { listed, printable, printableText, textOf } from '../printable.ts';
 import {
   type Comparison,
   type Difference,
@@ -64,11 +58,9 @@ export interface RevertRequest {
   readonly until?: number | undefined;
   /** Selects the revisions of the change, if others lie between them. */
   readonly isOwn?: ((revision: number) => boolean) | undefined;
-  /** The name of the client's user, if it is known. */
-  readonly user?: string | undefined;
   /** Whether to reset the known keys if the store no longer knows all. */
   readonly isPartial: boolean;
-  /** Called with a sentence for each key that stays as it is, and for keys that may be missing. */
+  /** Called with a sentence for each key that stays as it is, may be missing, or may lose its type. */
   note(sentence: string): void;
 }
 
@@ -96,7 +88,7 @@ export async function revertComparison(
   };
   const keyOf = (name: string): Uint8Array => bytesOfText(origin.prefix + name);
   if (until === undefined) {
-    refuseDoubt(origin, origin.entries.values());
+    target.noteDoubt(origin, now.folder, () => true);
     const staying = only(now.folder.entries, ({ name }) => target.hasForgotten(keyOf(name)));
     const forms = new Map([...(staying.size > 0 ? now.folder.forms : []), ...origin.forms]);
     const entries = withStaying(origin.entries, staying, now.folder.entries);
@@ -127,17 +119,7 @@ export async function revertComparison(
     },
     includes: (one) => isUndone(keyIn(one)) && target.includes(one),
   };
-  const isUntyped = ({ entries, prefix }: Folder): boolean =>
-    [...entries.values()].every(
-      ({ name, kind }) => kind === unknownKind || !isUndone(bytesOfText(prefix + name)),
-    );
-  // A user cannot have changed a type that she may not read, so the old bytes are the old value.
-  if (
-    cureOfDoubt(origin.prefix, origin.hidden) !== undefined &&
-    [origin, after.folder, now.folder].every(isUntyped) &&
-    (await isChangeOfUser(client, request, isUndone))
-  )
-    return withValues(ofChange, schemas);
+  target.noteDoubt(origin, now.folder, (name) => isUndone(keyOf(name)));
   const wanted = withoutChange(
     origin,
     after.folder,
@@ -164,7 +146,6 @@ function withoutChange(
   now: Folder,
   isUndone: (name: string) => boolean,
 ): Content {
-  refuseDoubt(before, only(before.entries, ({ name }) => isUndone(name)).values());
   const earlier = [...before.entries.values()].flatMap((old) => {
     const [changed, entry] = [after.entries.get(old.name), now.entries.get(old.name)];
     const isUntouched =
@@ -256,22 +237,6 @@ async function keysOfOthers(client: Client, request: RevertRequest): Promise<Set
   return keys;
 }
 
-/** Returns whether the client's user has written all undone keys, and none of them is a shape. */
-async function isChangeOfUser(
-  client: Client,
-  request: RevertRequest,
-  isUndone: (key: Uint8Array) => boolean,
-): Promise<boolean> {
-  let hasWritten = false;
-  for await (const { kv } of eventsOfChange(client, request)) {
-    if (!isUndone(kv.keyBytes)) continue;
-    if (kv.author === undefined || kv.author !== request.user || isOfShape({ key: kv.keyBytes }))
-      return false;
-    hasWritten = true;
-  }
-  return hasWritten;
-}
-
 /** Yields the events from the first to the last revision of a change, the latest first. */
 async function* eventsOfChange(
   client: Client,
@@ -331,6 +296,7 @@ class PastKeys implements Target<StoredPair> {
   readonly #request: RevertRequest;
   /** The oldest versions of the keys whose earlier value is unknown. */
   readonly #unknown = new Map<string, KeyValue>();
+  readonly #createRevisions = new Map<string | undefined, number>();
   #isComplete = true;
 
   constructor(history: KeyHistory, request: RevertRequest) {
@@ -342,7 +308,8 @@ class PastKeys implements Target<StoredPair> {
     const isRecord = recordsAmong([this.#request.selector]);
     for await (const chunk of this.#chunks(this.#request.selector)) {
       this.#check(chunk);
-      for (const { keyBytes: key, valueBytes: value, lease } of chunk.kvs) {
+      for (const { keyBytes: key, valueBytes: value, lease, createRevision } of chunk.kvs) {
+        this.#createRevisions.set(textOf(key), createRevision);
         if (!isRecord({ key, value })) yield { key, value, lease };
       }
     }
@@ -375,6 +342,22 @@ class PastKeys implements Target<StoredPair> {
 
   async #withValue({ keyBytes: key, modRevision }: KeyValue): Promise<KeyValue | undefined> {
     return (await this.#history.at({ key }, modRevision).next()).value?.kvs[0];
+  }
+
+  /** Warns if a value gets its old bytes back, but its type is in a shape that the user cannot read. */
+  noteDoubt(past: Folder, now: Folder, isReverted: (name: string) => boolean): void {
+    const { prefix, entries, hidden } = past;
+    const untyped = only(entries, ({ kind }) => kind === unknownKind);
+    const values = new Map([...untyped].map(([name, { text }]) => [name, text]));
+    const createRevisionOf = (name: string): number =>
+      this.#createRevisions.get(prefix + name) ?? 0;
+    const doubt = doubtOfTypes(
+      prefix,
+      { values, outer: undefined, createRevisionOf },
+      hidden,
+      (name) => isReverted(name) && now.entries.get(name)?.text !== values.get(name),
+    );
+    if (doubt !== undefined) this.#request.note(printableText(doubt));
   }
 
   hasForgotten(key: Uint8Array): boolean {

@@ -1,15 +1,9 @@
 import type { Client, KeyValue } from '@lockstep/client';
-import {
-  doubtOfTypes,
-  isReserved,
-  outerShape,
-  recordFilter,
-  type Shape,
-} from '@lockstep/client/internal';
+import { isReserved, outerShape, recordFilter, type Shape } from '@lockstep/client/internal';
 import { noLease } from '@lockstep/client/protocol';
 import { currentKey, shapesAround } from '../entries/read-entries.ts';
-import { printableText, textOf } from '../printable.ts';
-import { type NamedValue, namedValue } from './named-value.ts';
+import { textOf } from '../printable.ts';
+import { type NamedValue, namedValue, typeWarning } from './named-value.ts';
 
 export interface ExportedFolder {
   readonly values: readonly NamedValue[];
@@ -40,8 +34,7 @@ export async function readFolder(
     values.push(namedValue(kv, prefix));
   }
   const { around, hidden } = await shapesAround({ prefix }, currentKey(client, scan.revision));
-  const texts = new Map(values.map(({ name = '', value }) => [name, textOf(value) ?? '']));
-  const outer = outerShape(around, prefix, (key) => texts.has(key.slice(prefix.length)));
-  const doubt = doubtOfTypes(prefix, { values: texts, outer }, hidden);
-  return { values, outer, doubt: doubt && printableText(doubt) };
+  const names = new Set(values.map(({ name }) => name));
+  const outer = outerShape(around, prefix, (key) => names.has(key.slice(prefix.length)));
+  return { values, outer, doubt: typeWarning(prefix, values, outer, hidden) };
 }

@@ -1,6 +1,6 @@
-import { describedFolder, layeredNames } from '@lockstep/client/internal';
+import { describedFolder, doubtOfTypes, layeredNames, type Shape } from '@lockstep/client/internal';
 import { compareBytes } from '../bytes.ts';
-import { textOf } from '../printable.ts';
+import { printableText, textOf } from '../printable.ts';
 
 /** A key-value pair of the store; its name is the key without the prefix. */
 export interface NamedValue {
@@ -56,4 +56,22 @@ export function layeredValues(
   const among = (values: readonly NamedValue[], wanted: ReadonlySet<string>): NamedValue[] =>
     values.filter(({ name }) => name === undefined || wanted.has(name));
   return [among(own, names.own), among(defaults, names.defaults)];
+}
+
+/** Returns a warning if the types of these values may be in one of the hidden keys. */
+export function typeWarning(
+  prefix: string,
+  values: readonly NamedValue[],
+  outer: Shape | undefined,
+  hidden: readonly string[],
+): string | undefined {
+  if (hidden.length === 0) return undefined;
+  const revisions = new Map(values.map(({ name = '', createRevision }) => [name, createRevision]));
+  const layer = {
+    values: new Map(values.map(({ name = '', value }) => [name, textOf(value) ?? ''])),
+    outer,
+    createRevisionOf: (name: string) => revisions.get(name) ?? 0,
+  };
+  const doubt = doubtOfTypes(prefix, layer, hidden);
+  return doubt && printableText(doubt);
 }

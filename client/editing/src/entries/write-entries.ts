@@ -141,6 +141,7 @@ function clash(key: string, advice: string): Error {
 /** Returns the shapes that must change. */
 async function shapesFor(client: Client, now: Folder, wanted: Wanted): Promise<Shapes> {
   const { prefix, around, hidden } = now;
+  const { origin } = wanted;
   const brought = [...wanted.entries.values()].filter(({ name, text, kind }) => {
     const old = now.entries.get(name);
     return old === undefined || old.text !== text || jsonText(old.kind) !== jsonText(kind);
@@ -149,14 +150,19 @@ async function shapesFor(client: Client, now: Folder, wanted: Wanted): Promise<S
   for (const [folder, shape] of around)
     if (!(await mayWrite(client, [bytesOfText(folder + shapeName)]))) fixed.set(folder, shape);
   // For readers of version 1.1, no shape can overrule that a name is a value or a section.
-  for (const [folder, shape] of fixed) {
+  // A revert goes ahead regardless, because it must need no permission outside its folder.
+  for (const [folder, shape] of origin?.range === now.range ? [] : fixed) {
     const lead = prefix.slice(folder.length);
     const typed = brought.filter(needsKind).map((one) => ({ ...one, name: lead + one.name }));
     if (haveClash(leavesOf(shape.names), typed)) await refuseUnwritable(client, now, folder);
   }
+  // A revert must not guess a type that a hidden shape may have.
+  const isOriginHidden = origin && cureOfDoubt(origin.prefix, origin.hidden) !== undefined;
+  const needsPin = ({ text, kind }: Entry): boolean =>
+    !isAlwaysText(text) && !(isOriginHidden && kind === unknownKind);
   // The own shape must overrule the shapes that the user cannot correct.
   const pinned = new Set([
-    ...(cureOfDoubt(prefix, hidden) ? brought.filter(({ text }) => !isAlwaysText(text)) : []),
+    ...(cureOfDoubt(prefix, hidden) ? brought.filter(needsPin) : []),
     ...[...fixed].flatMap(([folder, shape]) =>
       misread(shape, prefix.slice(folder.length), wanted.entries.values()),
     ),
@@ -180,7 +186,7 @@ async function shapesFor(client: Client, now: Folder, wanted: Wanted): Promise<S
   const isHeld = isSameLayout || shapes.size > 0;
   const overrides = hidden.length + fixed.size > 0 && brought.length > 0;
   const needsOwn = pinned.size > 0 || (!isHeld && (await deservesShape(client, now, own)));
-  const form = wanted.origin?.form ?? now.form ?? plainForm;
+  const form = origin?.form ?? now.form ?? plainForm;
   if (isIn(now.range, prefix + shapeName)) {
     if (needsOwn && !forms.has('')) forms.set('', form);
   } else if (needsOwn || (overrides && shapes.has(prefix))) {
