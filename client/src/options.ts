@@ -100,7 +100,7 @@ export interface PutOptions
     Omit<PutParams, 'key' | 'value' | 'ignoreValue' | 'once'> {
   /**
    * Write only if this is the key's current modRevision. Use 0 to require that the key does not
-   * exist.
+   * exist. With `undefined`, the write is unconditional.
    */
   readonly ifRevision?: number | undefined;
 }
