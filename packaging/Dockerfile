@@ -1,6 +1,6 @@
 # Container image for a member: the standalone executable, the libraries that Node needs, and a shell. To build it:
-#   npm run build:executable -- --node PATH   # an official build of a supported Node version
-#   docker build --tag lockstep --file packaging/Dockerfile .
+#   npm run build:image
+#   docker build --tag lockstep - < dist/packages/lockstep-VERSION-image-ARCH.tar.gz
 FROM debian:12-slim
 
 COPY LICENSE dist/executable/lockstep.licenses /usr/share/doc/lockstep/

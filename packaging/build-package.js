@@ -1,32 +1,39 @@
 // What the scripts for the packages and archives have in common.
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { nodeOption, resolveNode, versionOfContainedNode } from './contained-node.js';
 import { manifestIn, root } from './libraries.js';
 import { repositoryUrl } from './repository.js';
+
+export const builtExecutable = join(root, 'dist/executable/lockstep');
+
+/** The programs that packages need besides tar, each with its Debian package. */
+export const tools = { deb: ['dpkg-deb', 'dpkg'], rpm: ['rpmbuild', 'rpm'] };
 
 /**
  * Calls `build` with an empty temporary folder, and prints the paths of the files that it returns.
  *
- * `--output DIR` is the folder for the result, by default dist/packages. `--repository URL` is as in release.js.
+ * The executable is built anew unless `--executable PATH` names one. `--output DIR` is the folder
+ * for the result, by default dist/packages. `--node` and `--repository` are as in release.js.
  */
-export function buildPackage(build, { needsExecutable = true } = {}) {
+export function buildPackage(build, { tool, needsExecutable = true } = {}) {
   return exitOnError(async () => {
     const { values } = parseArgs({
       options: {
-        executable: { type: 'string', default: join(root, 'dist/executable/lockstep') },
+        executable: { type: 'string' },
+        node: nodeOption,
         output: { type: 'string', default: join(root, 'dist/packages') },
         repository: { type: 'string' },
       },
     });
-    const executable = resolve(values.executable);
-    if (needsExecutable && !existsSync(executable)) {
-      throw new Error(`${executable} does not exist; build it with: npm run build:executable`);
-    }
+    if (tool !== undefined) requireTool(...tool);
     const repository = repositoryUrl(values.repository);
+    const executable = needsExecutable
+      ? resolve(values.executable ?? buildExecutable(values.node))
+      : undefined;
     const output = resolve(values.output);
     await mkdir(output, { recursive: true });
     const { version, description, license } = await manifestIn(root);
@@ -40,6 +47,28 @@ export function buildPackage(build, { needsExecutable = true } = {}) {
       await rm(folder, { recursive: true });
     }
   });
+}
+
+/** Builds the executable from the current sources, and returns its path. */
+export function buildExecutable(givenNode) {
+  if (process.platform !== 'linux') throw new Error('Linux packages can only be built on Linux');
+  const node = resolveNode(givenNode);
+  // Rejects an unsuitable Node before the slow steps.
+  versionOfContainedNode(node);
+  runScript('build');
+  runScript('build:executable', '--node', node);
+  return builtExecutable;
+}
+
+/** Runs an npm script, and returns its output. */
+export function runScript(name, ...flags) {
+  console.log(`npm run ${name}`);
+  const args = ['run', '--silent', name, '--', ...flags];
+  const { status, stdout, stderr } = spawnSync('npm', args, { cwd: root, encoding: 'utf8' });
+  // postject warns about each of Node's note sections, although it leaves them intact.
+  process.stderr.write((stderr ?? '').replace(/^.*Can't find string offset for section.*\n/gm, ''));
+  if (status !== 0) throw new Error(`${stdout ?? ''}"npm run ${name}" failed`);
+  return stdout;
 }
 
 /** Prints the message of an error without its stack. */
@@ -60,13 +89,12 @@ export function requireTool(program, debianPackage, alternative = '') {
   );
 }
 
-export function runTool(program, args, debianPackage) {
-  requireTool(program, debianPackage);
+export function runTool(program, args) {
   execFileSync(program, args, { stdio: ['ignore', 'ignore', 'inherit'] });
 }
 
 /** Writes the files `names` of `folder` to a .tar.gz. */
 export function writeArchive(file, folder, names) {
   const attributes = ['--owner=0', '--group=0', '--numeric-owner', '--mode=u=rwX,go=rX'];
-  runTool('tar', ['-C', folder, ...attributes, '-czf', file, ...names], 'tar');
+  runTool('tar', ['-C', folder, ...attributes, '-czf', file, ...names]);
 }

@@ -1,12 +1,20 @@
 // Decides whether a Node is fit to be contained in the executable, and so in the Linux packages and the image.
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
 
 /** Node finds its embedded program by this text. A Node that is a shared library has the text there, not in its executable. */
 export const sentinelFuse = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2';
 
 export const officialBuilds =
-  'unpack an official build of the newest LTS version from https://nodejs.org/dist/, and pass the path of its bin/node to --node';
+  'Unpack the latest LTS release from https://nodejs.org/dist/, and add this to your npm command:\n  -- --node DIRECTORY/bin/node';
+
+export const nodeOption = { type: 'string', default: process.execPath };
+
+/** Resolves `--node` from the user's directory, because npm runs scripts in the project's root. */
+export function resolveNode(path) {
+  return resolve(process.env.INIT_CWD ?? '', path);
+}
 
 /** The last day with security updates, from https://github.com/nodejs/Release/blob/main/schedule.json. */
 const endsOfLife = {
@@ -29,7 +37,9 @@ export function versionOfContainedNode(node) {
   if (version === undefined)
     throw new Error(`--node is "${node}", which is not a working Node executable`);
   if (!readFileSync(node).includes(sentinelFuse)) {
-    throw new Error(`${node} cannot be used to build a single executable; ${officialBuilds}`);
+    throw new Error(
+      `${node} cannot be used to build a single executable, which requires an official Node build.\n${officialBuilds}`,
+    );
   }
   return version;
 }

@@ -2,13 +2,15 @@
 import { execFileSync } from 'node:child_process';
 import { chmod, copyFile, mkdir, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { buildPackage, runTool } from './build-package.js';
+import { buildPackage, runTool, tools } from './build-package.js';
 import { root } from './libraries.js';
 import { writeTree } from './linux-files.js';
 
 const architectures = { x64: 'amd64', arm64: 'arm64' };
 
-await buildPackage(async (folder, { executable, output, repository, version, description }) => {
+await buildPackage(buildDeb, { tool: tools.deb });
+
+async function buildDeb(folder, { executable, output, repository, version, description }) {
   const tree = join(folder, 'tree');
   await writeTree(tree, executable, repository);
   const control = join(tree, 'DEBIAN');
@@ -44,9 +46,9 @@ await buildPackage(async (folder, { executable, output, repository, version, des
   }
   const file = join(output, `lockstep_${debianVersion}_${architecture}.deb`);
   const options = ['--root-owner-group', '-Zzstd', '-z10', '--build', tree, file];
-  runTool('dpkg-deb', options, 'dpkg');
+  runTool('dpkg-deb', options);
   return file;
-});
+}
 
 /** Node 25 and later need this library, which a plain Debian lacks. */
 function needsLibatomic(executable) {

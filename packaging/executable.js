@@ -9,7 +9,12 @@ import { inject } from 'postject';
 import { alias } from './bundle.js';
 import { cliChunks, launcher } from './cli-chunks.js';
 import { writeCodeCaches } from './code-caches.js';
-import { sentinelFuse, versionOfContainedNode, whyUnmaintained } from './contained-node.js';
+import {
+  officialBuilds,
+  sentinelFuse,
+  versionOfContainedNode,
+  whyUnmaintained,
+} from './contained-node.js';
 import { root } from './libraries.js';
 import { licenses } from './licenses.js';
 
@@ -20,9 +25,13 @@ const { values } = parseArgs({
   },
 });
 try {
-  // A release refuses such a Node. Tests and trials may use it.
+  // Only `npm run release` rejects an unmaintained Node.
   const unmaintained = whyUnmaintained(versionOfContainedNode(values.node));
-  if (unmaintained !== undefined) console.error(unmaintained);
+  if (unmaintained !== undefined) {
+    console.error(
+      `Warning: ${unmaintained}, so don't use this build in production.\n${officialBuilds}`,
+    );
+  }
 } catch (error) {
   console.error(error.message);
   process.exit(1);

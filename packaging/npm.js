@@ -1,4 +1,4 @@
-// Builds the npm packages from the built project: `npm run build:npm`.
+// Builds the npm packages from the built project. `npm run build:npm` builds the project first.
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { buildPackage } from './build-package.js';

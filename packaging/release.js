@@ -1,12 +1,17 @@
 // Builds all files of a version into dist/release: `npm run release`. It uploads nothing.
-import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { copyFile, mkdir, readdir, readFile, rename, stat, writeFile } from 'node:fs/promises';
-import { join, relative, resolve } from 'node:path';
+import { copyFile, readdir, readFile, rename, stat, writeFile } from 'node:fs/promises';
+import { join, relative } from 'node:path';
 import { parseArgs } from 'node:util';
 import { billOfMaterials } from './bill-of-materials.js';
-import { exitOnError, requireTool } from './build-package.js';
-import { officialBuilds, versionOfContainedNode, whyUnmaintained } from './contained-node.js';
+import { builtExecutable, exitOnError, requireTool, runScript, tools } from './build-package.js';
+import {
+  nodeOption,
+  officialBuilds,
+  resolveNode,
+  versionOfContainedNode,
+  whyUnmaintained,
+} from './contained-node.js';
 import { manifestIn, root } from './libraries.js';
 import { currentCommit, hasUncommittedChanges, repositoryUrl } from './repository.js';
 
@@ -17,29 +22,25 @@ const usage = `usage: npm run release -- [OPTION...]
   --without KIND     skip deb or rpm if its build tools are not installed (repeatable)
 `;
 
-/** The packages that need a program besides tar, with its Debian package. */
-const tools = { deb: ['dpkg-deb', 'dpkg'], rpm: ['rpmbuild', 'rpm'] };
-
 await exitOnError(async () => {
   const { values } = parseArgs({
     options: {
       repository: { type: 'string' },
-      node: { type: 'string', default: process.execPath },
+      node: nodeOption,
       unmaintained: { type: 'boolean' },
       without: { type: 'string', multiple: true, default: [] },
       help: { type: 'boolean', short: 'h' },
     },
   });
   if (values.help) return void process.stdout.write(usage);
-  // npm runs this script in the root of the project.
-  const node = resolve(process.env.INIT_CWD ?? '', values.node);
+  const node = resolveNode(values.node);
   const kinds = kindsWithout(values.without);
   const repository = repositoryUrl(values.repository);
   const nodeVersion = versionOfContainedNode(node);
   const unmaintained = whyUnmaintained(nodeVersion);
   if (unmaintained !== undefined && !values.unmaintained) {
     throw new Error(
-      `${unmaintained}; ${officialBuilds}\nTo build with this Node version anyway: npm run release -- --unmaintained`,
+      `${unmaintained}.\n${officialBuilds}\nTo build with this Node version anyway: npm run release -- --unmaintained`,
     );
   }
   await release({ kinds, repository, node, nodeVersion, unmaintained });
@@ -49,17 +50,17 @@ async function release({ kinds, repository, node, nodeVersion, unmaintained }) {
   const manifest = await manifestIn(root);
   const { version } = manifest;
   runScript('clean');
-  runScript('build');
   // The folder gets its name at the end, so that an interrupted release does not look complete.
   const [draft, output] = [join(root, 'dist/packages'), join(root, 'dist/release')];
-  await mkdir(draft);
-  runScript('build:executable', '--node', node);
   const flags = repository === undefined ? [] : ['--repository', repository];
-  for (const kind of kinds) runScript(`build:${kind}`, ...flags);
+  // This script also builds the project.
+  runScript('build:npm', ...flags);
+  runScript('build:executable', '--node', node);
+  for (const kind of kinds) runScript(`build:${kind}`, '--executable', builtExecutable, ...flags);
 
   for (const suffix of ['', '.licenses']) {
     const name = `lockstep-${version}-linux-${process.arch}${suffix}`;
-    await copyFile(join(root, `dist/executable/lockstep${suffix}`), join(draft, name));
+    await copyFile(`${builtExecutable}${suffix}`, join(draft, name));
   }
   const bill = await billOfMaterials(manifest, nodeVersion, repository);
   await writeFile(join(draft, `lockstep-${version}.cdx.json`), JSON.stringify(bill, undefined, 2));
@@ -79,16 +80,7 @@ function kindsWithout(omitted) {
   for (const kind of kinds) {
     requireTool(...tools[kind], `, or skip the package: npm run release -- --without ${kind}`);
   }
-  return ['npm', 'archive', 'image', ...kinds];
-}
-
-function runScript(name, ...flags) {
-  console.log(`npm run ${name}`);
-  const args = ['run', '--silent', name, '--', ...flags];
-  const { status, stdout, stderr } = spawnSync('npm', args, { cwd: root, encoding: 'utf8' });
-  // postject warns of each note section of Node, which it leaves as it is.
-  process.stderr.write((stderr ?? '').replace(/^.*Can't find string offset for section.*\n/gm, ''));
-  if (status !== 0) throw new Error(`${stdout ?? ''}"npm run ${name}" failed`);
+  return ['archive', 'image', ...kinds];
 }
 
 /** Fills in release-notes.md. `{*.deb}` is the file whose name ends so; a line with a missing file or value is dropped. */

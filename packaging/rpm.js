@@ -1,11 +1,13 @@
 // Builds the RPM from the single executable: `npm run build:rpm`.
 import { copyFile, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { buildPackage, runTool } from './build-package.js';
+import { buildPackage, runTool, tools } from './build-package.js';
 import { root } from './libraries.js';
 import { writeTree } from './linux-files.js';
 
-await buildPackage(async (folder, options) => {
+await buildPackage(buildRpm, { tool: tools.rpm });
+
+async function buildRpm(folder, options) {
   const { executable, output, repository, version, description, license } = options;
   const tree = join(folder, 'tree');
   await writeTree(tree, executable, repository);
@@ -24,8 +26,8 @@ await buildPackage(async (folder, options) => {
     `${name} ${value}`,
   ]);
   const spec = join(root, 'packaging/lockstep.spec');
-  runTool('rpmbuild', ['-bb', '--quiet', ...definitions, spec], 'rpm');
+  runTool('rpmbuild', ['-bb', '--quiet', ...definitions, spec]);
   const [name] = await readdir(join(folder, 'rpm'));
   await copyFile(join(folder, 'rpm', name), join(output, name));
   return join(output, name);
-});
+}

@@ -5,7 +5,12 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { billOfMaterials } from '../../../packaging/bill-of-materials.js';
-import { sentinelFuse, whyUnmaintained } from '../../../packaging/contained-node.js';
+import { builtExecutable } from '../../../packaging/build-package.js';
+import {
+  officialBuilds,
+  sentinelFuse,
+  whyUnmaintained,
+} from '../../../packaging/contained-node.js';
 import { mendLinks } from '../../../packaging/manual.js';
 import { repositoryUrl } from '../../../packaging/repository.js';
 import { run, write } from '../../support/installed-package.ts';
@@ -21,10 +26,24 @@ function nodeOf(version: string, text = sentinelFuse): string {
   return node;
 }
 
+function script(name: string): string {
+  return fileURLToPath(new URL(`../../../packaging/${name}`, import.meta.url));
+}
+
 /** Without a PATH, a release that is not refused cannot run npm, and so deletes nothing. */
 function release(words: readonly string[]): Promise<unknown> {
-  const script = fileURLToPath(new URL('../../../packaging/release.js', import.meta.url));
-  return run(process.execPath, [script, ...words], { env: { PATH: temporaryDirectory() } });
+  const env = { PATH: temporaryDirectory() };
+  return run(process.execPath, [script('release.js'), ...words], { env });
+}
+
+/** Returns an environment whose only programs are these. They do nothing, and npm logs its calls to stderr. */
+function environmentWith(...programs: readonly string[]): { env: NodeJS.ProcessEnv } {
+  const PATH = temporaryDirectory();
+  for (const name of programs) {
+    const body = name === 'npm' ? 'shift 2; echo "$@" >&2' : '';
+    writeFileSync(join(PATH, name), `#!/bin/sh\n${body}\n`, { mode: 0o755 });
+  }
+  return { env: { PATH } };
 }
 
 test('the address of the repository is a web address without a password', () => {
@@ -57,13 +76,44 @@ test('a link to a file that is not packaged leads to the repository, or becomes 
   assert.equal(await mended(repository), `${kept}[the log]${far} [\`wal.ts\`]${far}`);
 });
 
-test('the build of the executable asks for an official Node instead of one that is a shared library', async () => {
+test('before it builds anything, each script asks for an official Node instead of one that is a shared library', async () => {
   const node = nodeOf('24.1.0', 'a small program that loads libnode.so');
-  const script = fileURLToPath(new URL('../../../packaging/executable.js', import.meta.url));
-  await assert.rejects(run(process.execPath, [script, '--node', node]), {
-    code: 1,
-    stderr: `${node} cannot be used to build a single executable; unpack an official build of the newest LTS version from https://nodejs.org/dist/, and pass the path of its bin/node to --node\n`,
-  });
+  const options = environmentWith('npm', 'dpkg-deb', 'rpmbuild');
+  for (const name of ['executable.js', 'deb.js', 'linux-packages.js']) {
+    await assert.rejects(run(process.execPath, [script(name), '--node', node], options), {
+      code: 1,
+      stdout: '',
+      stderr: `${node} cannot be used to build a single executable, which requires an official Node build.\n${officialBuilds}\n`,
+    });
+  }
+});
+
+test('a package script reports a missing tool before it builds anything', async () => {
+  for (const name of ['rpm.js', 'linux-packages.js']) {
+    await assert.rejects(
+      run(process.execPath, [script(name)], environmentWith('npm', 'dpkg-deb')),
+      {
+        code: 1,
+        stdout: '',
+        stderr: 'rpmbuild is not installed; on Debian, run "apt-get install rpm"\n',
+      },
+    );
+  }
+});
+
+test('build:packages builds the project and the executable once, and gives it to each package', async () => {
+  const node = nodeOf('24.1.0');
+  const words = [script('linux-packages.js'), '--node', node];
+  const { stderr } = await run(
+    process.execPath,
+    words,
+    environmentWith('npm', 'dpkg-deb', 'rpmbuild'),
+  );
+  assert.deepEqual(stderr.trim().split('\n'), [
+    'build --',
+    `build:executable -- --node ${node}`,
+    ...['deb', 'rpm', 'archive'].map((kind) => `build:${kind} -- --executable ${builtExecutable}`),
+  ]);
 });
 
 test('the bill of materials has Node and the libraries of all bundles, and none of the tests', async () => {
@@ -117,7 +167,7 @@ test('a release refuses a Node after its end of life, unless it is told to accep
     code: 1,
     stdout: '',
     stderr:
-      /^Node 21\.7\.3 reached end of life on 2024-06-01 and .* https:\/\/nodejs\.org\/dist\/.*\n.* -- --unmaintained\n$/,
+      /^Node 21\.7\.3 reached end of life on 2024-06-01 and .*\n.* https:\/\/nodejs\.org\/dist\/.*\n {2}-- --node .*\n.* -- --unmaintained\n$/,
   });
   await assert.rejects(release([...words, '--unmaintained']), {
     stdout: 'npm run clean\n',
