@@ -4,29 +4,52 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { whyUnmaintained } from '../../../packaging/contained-node.js';
-import { npm, run } from '../../support/installed-package.ts';
+import { officialBuilds, whyUnmaintained } from '../../../packaging/contained-node.js';
+import { installEnvironment } from '../../runner/environment.ts';
+import { npm, run, write } from '../../support/installed-package.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const skip = spawnSync('rpmbuild', ['--version']).error && "install Debian's package rpm";
 
-test('in a clean clone, npm run release writes the files that its notes and the manual name', {
-  skip,
-}, async () => {
+const unmaintained = whyUnmaintained(process.versions.node);
+const warning =
+  unmaintained === undefined
+    ? ''
+    : `Warning: ${unmaintained}, so don't use this build in production.\n${officialBuilds}\n`;
+
+async function unbuiltClone(): Promise<string> {
   const clone = temporaryDirectory();
   await run('git', ['clone', '--quiet', root, clone]);
   await npm(['ci', '--ignore-scripts'], clone);
+  return clone;
+}
+
+test('in a clean clone, npm run build:deb packages the current sources, not a leftover executable', async () => {
+  const clone = await unbuiltClone();
+  write(clone, { 'dist/executable/lockstep': 'stale', 'dist/executable/lockstep.licenses': '' });
+  const { stdout, stderr } = await run('npm', ['run', '--silent', 'build:deb'], { cwd: clone });
+  assert.equal(stderr, warning);
+  const tree = temporaryDirectory();
+  await run('dpkg-deb', ['--extract', stdout.trim().split('\n').at(-1) ?? '', tree]);
+  const { stdout: version } = await run(join(tree, 'usr/bin/lockstep'), ['--version']);
+  assert.match(version, /^\d+\.\d+\.\d+/);
+});
+
+test('in a clean clone, npm run release writes the files that its notes and the manual name', {
+  skip,
+}, async () => {
+  const clone = await unbuiltClone();
   const words = ['run', '--silent', 'release', '--', '--unmaintained'];
   const { stderr } = await run('npm', words, { cwd: clone });
-  const unmaintained = whyUnmaintained(process.versions.node);
-  const warning = unmaintained === undefined ? '' : `${unmaintained}\n`;
   assert.equal(
     stderr.replace(/^The packages have no repository URL\. .*\n/m, 'END'),
     `${warning}END`,
   );
 
   const cwd = join(clone, 'dist/release');
+  const smokeTest = join(clone, '.github/scripts/smoke-test-npm.js');
+  await run(process.execPath, [smokeTest, cwd], { env: installEnvironment() });
   const files = readdirSync(cwd);
   const { stdout } = await run('sha256sum', ['--check', 'SHA256SUMS'], { cwd });
   assert.equal(stdout.match(/: OK$/gm)?.length, files.length - 1);

@@ -1,0 +1,54 @@
+/** The scripts of the release workflow that need no packages. */
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { run, write } from '../../support/installed-package.ts';
+import { temporaryDirectory } from '../../support/processes.ts';
+
+const root = fileURLToPath(new URL('../../..', import.meta.url));
+const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+
+function script(name: string, ...words: readonly string[]): Promise<unknown> {
+  return run(join(root, '.github/scripts', name), words);
+}
+
+async function releaseFor(arch: string, sbom = '{}'): Promise<string> {
+  const cwd = temporaryDirectory();
+  write(cwd, { [`${arch}.deb`]: arch, 'a.tgz': arch, 'a.cdx.json': sbom });
+  write(cwd, { SHA256SUMS: (await run('sha256sum', readdirSync(cwd), { cwd })).stdout });
+  return cwd;
+}
+
+async function merge(...directories: readonly string[]): Promise<string> {
+  const output = join(temporaryDirectory(), 'release');
+  await script('merge-releases.sh', output, ...directories);
+  return output;
+}
+
+test('a release tag must match the package version', async () => {
+  await script('check-tag.sh', `v${version}`);
+  for (const tag of [version, `v${version}-rc.1`, 'v0.0.1']) {
+    await assert.rejects(script('check-tag.sh', tag), {
+      code: 1,
+      stderr: `The tag is ${tag}, but package.json requires v${version}. Update the version, or tag another commit.\n`,
+    });
+  }
+});
+
+test('a merged release has the packages of both architectures, and a checksum for each file', async () => {
+  const cwd = await merge(await releaseFor('x64'), await releaseFor('arm64'));
+  const { stdout } = await run('sha256sum', ['--check', 'SHA256SUMS'], { cwd });
+  assert.equal(stdout, 'a.cdx.json: OK\na.tgz: OK\narm64.deb: OK\nx64.deb: OK\n');
+  assert.equal(readFileSync(join(cwd, 'a.tgz'), 'utf8'), 'x64');
+});
+
+test('a merge rejects a damaged file, and builds with different dependencies', async () => {
+  const [x64, damaged] = [await releaseFor('x64'), await releaseFor('arm64')];
+  write(damaged, { 'arm64.deb': '' });
+  await assert.rejects(merge(x64, damaged), { stdout: 'arm64.deb: FAILED\n' });
+  await assert.rejects(merge(x64, await releaseFor('arm64', '{"node": 2}')), {
+    stderr: /have different SBOMs/,
+  });
+});
