@@ -139,6 +139,8 @@ function hintFor(text: string, command: Command): string | undefined {
   if (text.includes("unknown option '--json'")) return 'For JSON output, use --output json.';
   if (command.name() === 'serve' && /unknown option '--(port|host)\b/.test(text))
     return 'To set the listen address: lockstep serve --listen HOST:PORT';
+  if (command.name() === 'put' && /unknown option '--ttl\b/.test(text))
+    return 'To make a key expire, run "lockstep lease grant SECONDS" and pass its ID to --lease.';
   const unknown = /unknown command '(.*?)'/.exec(text)?.[1];
   if (unknown !== undefined) {
     const valid = validCommands(command);

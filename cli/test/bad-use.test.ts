@@ -469,6 +469,7 @@ const invalidArguments: Readonly<Record<string, readonly BadUse[]>> = {
 
 const unknownCommands: readonly BadUse[] = [
   ['undo', /To undo changes: lockstep revert/],
+  ['put a b --ttl 10', /lockstep lease grant SECONDS/],
   ['serve --port 3000', /lockstep serve --listen HOST:PORT/],
   ['pt a', /unknown command 'pt'\n\(Did you mean put\?\)/],
   ['ls', /unknown command 'ls'\n {2}To list all keys: lockstep get '' --prefix --keys-only/],

@@ -3,6 +3,7 @@ import { EventEmitter, once } from 'node:events';
 import { describe, type TestContext, test } from 'node:test';
 import { Auth, Client } from '@lockstep/client';
 import { inspectJob, type JobTask, PeriodicJob } from '@lockstep/election';
+import { lockstep } from '../../test/support/command.ts';
 import { CommandedMember } from '../../test/support/commanded-member.ts';
 import { rowsOf } from './support/outcomes.ts';
 
@@ -41,6 +42,16 @@ describe('jobs', () => {
     assert.equal(await show(), 'no jobs found\n');
     assert.equal(await show('mail/'), 'no jobs found with the prefix "mail/"\n');
     assert.equal(await show('-w', 'json'), '[]\n');
+  });
+
+  test('in a terminal, a prefix that matches no job gets a hint', async () => {
+    const hintFor = async (...args: string[]) => {
+      const options = { env: member.env, errorIsTerminal: true };
+      return (await lockstep(['jobs', ...args], options)).stderr;
+    };
+    assert.match(await hintFor('list'), /to list all jobs, run: lockstep jobs\n$/);
+    assert.match(await hintFor('pause'), /to pause a job, specify its name\n$/);
+    assert.equal(await hintFor(), '');
   });
 
   test('jobs prints the next and the last run and the leader of each job, and ignores other keys', async (t) => {

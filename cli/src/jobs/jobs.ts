@@ -123,11 +123,13 @@ async function list(context: Context, prefix: string, check: boolean): Promise<A
   const found = await withClient(context, (client) => readableJobs(client, prefix));
   const { checkAnswer, listAnswer } = await import('./job-texts.ts');
   if (check) return checkAnswer(found, prefix);
-  const lacksName = found.length === 0 && Object.hasOwn(orders, prefix);
-  const hint = `to ${prefix} a job, specify its name`;
+  const isUnmatched = found.length === 0 && prefix !== '';
+  const hint = Object.hasOwn(orders, prefix)
+    ? `to ${prefix} a job, specify its name`
+    : 'to list all jobs, run: lockstep jobs';
   return {
     ...listAnswer(found, prefix),
-    warnings: lacksName && context.io.stderr.isTTY === true ? [hint] : [],
+    warnings: isUnmatched && context.io.stderr.isTTY === true ? [hint] : [],
   };
 }
 
