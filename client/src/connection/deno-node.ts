@@ -1,5 +1,6 @@
 type Permission =
   | { readonly name: 'sys'; readonly kind: string }
+  | { readonly name: 'env'; readonly variable: string }
   | { readonly name: 'read'; readonly path: URL };
 
 interface DenoPermissions {

@@ -19,6 +19,7 @@ import type {
   RenewerMessage,
   Report,
 } from './lease-renewer.ts';
+import { withoutPreloads } from './preloads-node.ts';
 
 /** How the client of a session connects. */
 export interface Access {
@@ -48,7 +49,7 @@ interface Thread {
 }
 
 /** The number is that of the messages: increase it with an incompatible change. */
-const ofProcess = shared<{ thread?: Thread | undefined }>('stand-in thread 1', () => ({}));
+const ofProcess = shared<{ thread?: Thread | undefined }>('stand-in thread 2', () => ({}));
 
 /** A blocked event loop cannot answer `failing`, so the thread also gets new values in advance. */
 const accessMsMax = 60_000;
@@ -131,6 +132,8 @@ function startThread(): Thread {
   });
   const thread: Thread = { started, users: new Set() };
   const onEnd = (reason: unknown): void => {
+    // Its last user has forgotten it, and a test runner may have torn down the globals since.
+    if (thread.users.size === 0) return;
     forget(thread);
     for (const user of [...thread.users]) user(reason);
   };
@@ -141,12 +144,16 @@ function startThread(): Thread {
 function newWorker(): Worker {
   // Undefined in a CommonJS bundle.
   const url: string | undefined = import.meta.url;
-  if (url === undefined) throw new Error('import.meta.url is not available in this bundle');
+  if (url === undefined) {
+    const error = new Error('import.meta.url is not available in this bundle');
+    throw Object.assign(error, { code: 'MODULE_NOT_FOUND' });
+  }
   // With TypeScript sources, Node must support type stripping: not all versions apply loaders to worker threads.
   const extension = url.endsWith('.ts') ? 'ts' : 'js';
-  // Flags of this process, such as --input-type, may not fit the thread's file. TypeScript needs its loader.
-  const flags = extension === 'js' ? { execArgv: [] } : {};
   const file = new URL(`./keep-alive-thread.${extension}`, url);
   if (!isPermitted({ name: 'read', path: file })) throw new Error('Deno needs --allow-read');
-  return new Worker(file, flags);
+  // TypeScript needs its loader.
+  if (extension === 'ts') return new Worker(file);
+  // Flags of this process, such as --input-type, may not fit the thread's file.
+  return withoutPreloads(() => new Worker(file, { execArgv: [] }));
 }
