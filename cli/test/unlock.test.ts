@@ -27,7 +27,7 @@ describe('unlock', () => {
     assert.equal((await member.at('unlock', 'a')).stdout.toString(), 'the lock "a" is free\n');
   });
 
-  test('names the leader of a job that has the name of the lock', async (t) => {
+  test('names the leader of a job that has the name of the lock, or the holder of its claim', async (t) => {
     const runs = new EventEmitter();
     const hasStarted = once(runs, 'run');
     const options = { everyMs: 3_600_000, identity: 'host-1', task: () => void runs.emit('run') };
@@ -37,6 +37,15 @@ describe('unlock', () => {
     await hasStarted;
     const { stderr } = await member.at('unlock', 'report', '--yes');
     assert.match(stderr, /^lockstep: a job or election with this name is led by host-1.*\n$/);
+    for (const [value, holder] of [
+      ['host-0', 'host-0'],
+      ['', 'a replica running Lockstep 1.3'],
+    ] as const) {
+      await member.client.put('report.candidates/claims/1', value);
+      const blocked = new RegExp(`blocked(:| because) ${holder} lost leadership`);
+      assert.match((await member.at('unlock', 'report')).stderr, blocked);
+      assert.match((await member.at('jobs', 'report')).stdout.toString(), blocked);
+    }
   });
 
   test('takes a permit only from the holder with the token', async () => {

@@ -1,5 +1,6 @@
 import type { JobPause, JobResult, JobRunStatus, JobSchedule, JobStatus } from '@lockstep/election';
 import {
+  claimText,
   isRun,
   type JobProblem,
   jobProblems,
@@ -84,13 +85,13 @@ function reply(job: JobStatus): object {
 const head = ['job', 'next run', 'last run', 'result', 'leader'];
 
 function row(job: JobStatus): string[] {
-  const { name, lastRun } = job;
+  const { name, lastRun, blockedBy } = job;
   return [
     printableText(name),
     nextOf(job),
     lastRun?.startedAt.toISOString() ?? 'never',
     lastRun === undefined ? '' : resultOf(lastRun),
-    leaderOf(job) ?? 'none',
+    `${leaderOf(job) ?? 'none'}${blockedBy ? ` (blocked by ${printableText(blockedBy)})` : ''}`,
   ];
 }
 
@@ -101,7 +102,7 @@ function leaderOf({ leader, schedule }: JobStatus): string | undefined {
 }
 
 function sentences(job: JobStatus): string[] {
-  const { lastRun, lastMissedAt, pause } = job;
+  const { lastRun, lastMissedAt, pause, blockedBy } = job;
   const run =
     lastRun === undefined
       ? 'never'
@@ -112,6 +113,7 @@ function sentences(job: JobStatus): string[] {
     `last run: ${run}`,
     lastMissedAt && `last missed: ${lastMissedAt.toISOString()}`,
     `leader: ${leaderOf(job) ?? 'none, so no runs will start'}`,
+    blockedBy && `blocked: ${printableText(claimText(blockedBy))}`,
     ...unsaidProblems(job).map((problem) => `needs attention: ${problemLine(job, problem)}`),
   ];
   return lines.filter((line) => line !== undefined);

@@ -98,12 +98,17 @@ async function holdersOf(client: Client, name: string): Promise<readonly LockHol
 /** Returns a warning for an election or a job of this name, which the user may have meant. */
 async function leadersNamed(client: Client, name: string): Promise<string[]> {
   const { inspectElection } = await import('@lockstep/election');
+  const { claimHolderOf, claimText } = await import('@lockstep/election/internal');
+  const advice = '"unlock" only releases locks, so restart that process if it is stuck';
   // The user of a lock may lack the right to read these keys.
+  const blockedBy = await claimHolderOf(client, name, {}).catch(() => undefined);
+  if (blockedBy !== undefined)
+    return [
+      `a job with this name is blocked because ${printableText(claimText(blockedBy))}; ${advice}`,
+    ];
   const leader = (await inspectElection(client, name).catch(() => undefined))?.leader;
   if (leader === undefined) return [];
-  return [
-    `a job or election with this name is led by ${holderName(leader)}, but "unlock" only releases locks; restart that process if it is stuck`,
-  ];
+  return [`a job or election with this name is led by ${holderName(leader)}; ${advice}`];
 }
 
 function describe(holder: LockHolder): string {

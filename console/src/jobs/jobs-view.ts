@@ -108,7 +108,7 @@ function lastRun(console: Console, job: JobStatus): TemplateResult {
 }
 
 function nextRun(job: JobStatus, now: number): TemplateResult {
-  const { pause, lastRun: run, nextAt } = job;
+  const { pause, lastRun: run, nextAt, blockedBy } = job;
   if (pause !== undefined) {
     const ignored =
       pause.ignoredBy.length === 0 ? '' : '; replicas running version 1.0 ignore the pause';
@@ -117,6 +117,8 @@ function nextRun(job: JobStatus, now: number): TemplateResult {
   }
   const time = (run?.retryAt ?? nextAt)?.getTime();
   const kinds = problemsOf(job, now).map(({ kind }) => kind);
+  if (blockedBy !== undefined)
+    return html`<span class="tag warn">blocked</span> <span class="sub">until the task on ${nameText(blockedBy)} finishes</span>`;
   if (kinds.includes('overdue'))
     return html`<span class="tag warn">blocked</span> <span class="sub">until run ${run?.number} finishes</span>`;
   if (time === undefined)

@@ -72,3 +72,12 @@ test('forgets a lock when its last client leaves', () => {
   assert.deepEqual([left('a/ff.1'), queues.count], ['a', 0]);
   assert.equal(left('a/ff.1'), undefined);
 });
+
+test('a claim that comes or goes changes its job', () => {
+  const queues = new LockQueues();
+  const kv = wire('mail/daily.candidates/claims/255');
+  const changed = (['put', 'delete'] as const).map((type) =>
+    queues.apply(new WatchEvent({ type, kv })),
+  );
+  assert.deepEqual(changed, ['mail/daily', 'mail/daily']);
+});

@@ -12,7 +12,7 @@ export class LockQueues {
   readonly #entries = new Map<string, Map<WireBytes, string | undefined>>();
 
   add(kv: KeyValue): string | undefined {
-    const job = jobOfKey(kv.wireKey);
+    const job = jobOfKey(kv.wireKey) ?? jobOfClaim(kv);
     const queue = queueOfEntry(kv) ?? (job === undefined ? job : { name: job, kind: 'job' });
     if (queue === undefined) return undefined;
     this.#names.set(kv.wireKey, queue.name);
@@ -64,6 +64,13 @@ export class LockQueues {
         return [...kinds].map((kind) => ({ name, kind }));
       });
   }
+}
+
+/** A claim is the key of a former leader whose task still blocks the job. */
+function jobOfClaim({ wireKey }: KeyValue): string | undefined {
+  return typeof wireKey === 'string'
+    ? /^(.+)\.candidates\/claims\/\d+$/s.exec(wireKey)?.[1]
+    : undefined;
 }
 
 function isJob([, entries]: Named): boolean {

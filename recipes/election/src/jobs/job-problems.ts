@@ -25,6 +25,7 @@ interface JobFacts {
   readonly nextAt: Date | undefined;
   readonly lastRun: RunFacts | undefined;
   readonly leader: object | undefined;
+  readonly blockedBy?: string | undefined;
   readonly lastMissedAt?: Date | undefined;
   readonly pause?: object | undefined;
   readonly schedule?: JobSchedule | undefined;
@@ -81,20 +82,26 @@ function overlapOf({ history = [] }: JobFacts): JobProblem | undefined {
 }
 
 function delayOf(
-  { lastRun, nextAt, lastMissedAt }: JobFacts,
+  { lastRun, nextAt, lastMissedAt, blockedBy }: JobFacts,
   nowMs: number,
 ): JobProblem | undefined {
   const dueAt = lastRun?.retryAt ?? nextAt;
   const isLate = dueAt !== undefined && nowMs - dueAt.getTime() > toleranceMs;
-  if (lastRun?.state !== 'running') {
+  if (lastRun === undefined || (lastRun.state !== 'running' && blockedBy === undefined)) {
     const detail = 'a run is due but has not started';
     return isLate ? { kind: 'late', summary: 'is late', detail, since: dueAt } : undefined;
   }
   // `nextAt` moves on when the leader records a miss.
   const hasCostRun = lastMissedAt !== undefined && lastMissedAt > lastRun.startedAt;
   if (!isLate && !hasCostRun) return undefined;
-  const detail = `run ${lastRun.number} is still in progress, so later runs cannot start`;
+  const cause =
+    blockedBy === undefined ? `run ${lastRun.number} is still in progress` : claimText(blockedBy);
+  const detail = `${cause}, so later runs cannot start`;
   return { kind: 'overdue', summary: 'is blocked', detail, since: lastRun.startedAt };
+}
+
+export function claimText(blockedBy: string): string {
+  return `${blockedBy} lost leadership but is still running its task`;
 }
 
 function absenceOf({ leader, schedule }: JobFacts): JobProblem | undefined {

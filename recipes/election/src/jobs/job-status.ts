@@ -4,6 +4,7 @@ import { electionStateOf, readCandidates } from '../candidate-queue.ts';
 import { ElectionKeys } from '../keys.ts';
 import { readCommand } from './command-runs.ts';
 import { CronSchedule, partsOfSchedule } from './cron-schedule.ts';
+import { claimHolderOf } from './job-claim.ts';
 import { type JobPause, pauseIn, pauseSuffix } from './job-pause.ts';
 import {
   interrupted,
@@ -38,6 +39,11 @@ export interface JobStatus {
   readonly lastRun: JobRunStatus | undefined;
   /** The replica that runs the job, or undefined if there is none. */
   readonly leader: ElectionCandidate | undefined;
+  /**
+   * Present while a former leader is still running its task, which keeps other runs from starting:
+   * that process's identity, or its hostname and process ID.
+   */
+  readonly blockedBy?: string;
   /** The scheduled time of the last missed or interrupted run, if any. */
   readonly lastMissedAt?: Date;
   /** Present while the job is paused. */
@@ -147,7 +153,10 @@ export async function periodicStatusOf(
   call: CallOptions,
 ): Promise<JobStatus> {
   const { name } = keys;
-  const queue = await readCandidates(client, keys, call, [name + recordSuffix, name + pauseSuffix]);
+  const [queue, blockedBy] = await Promise.all([
+    readCandidates(client, keys, call, [name + recordSuffix, name + pauseSuffix]),
+    claimHolderOf(client, name, call),
+  ]);
   const [kv, pause] = queue.also;
   const record = await wholeJobRecord(client, kv, statusDepth, call);
   const { leader } = electionStateOf(queue);
@@ -161,6 +170,7 @@ export async function periodicStatusOf(
     ...timesOf(progress),
     ...runsOf(record, leader?.token),
     leader,
+    ...(blockedBy !== undefined && { blockedBy }),
     ...(pause && { pause: pauseIn(pause, queue) }),
   };
 }

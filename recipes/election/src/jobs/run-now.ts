@@ -7,6 +7,7 @@ import {
 } from '@lockstep/client/internal';
 import { WaitDeadline } from '@lockstep/locks/internal';
 import { ElectionKeys } from '../keys.ts';
+import { claimText } from './job-problems.ts';
 import { inspectJob } from './job-status.ts';
 import { answerIn, requestsPrefixOf, type StartedRun } from './run-requests.ts';
 
@@ -108,7 +109,8 @@ async function withdraw(
 
 /** Returns why the leader has not started a run. */
 async function reasonOf(client: Client, name: string): Promise<string> {
-  const { leader, lastRun } = await inspectJob(client, name);
+  const { leader, lastRun, blockedBy } = await inspectJob(client, name);
+  if (blockedBy !== undefined) return claimText(blockedBy);
   if (leader === undefined) return 'no process is running this job';
   if (lastRun?.state === 'running') return `run ${lastRun.number} is still in progress`;
   const by = leader.identity === '' ? '' : ` ${JSON.stringify(leader.identity)}`;
