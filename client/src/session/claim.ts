@@ -9,9 +9,11 @@ import { Lifetime, momentOf } from './lifetime.ts';
 
 const retryMs = 500;
 
-interface Claim {
+export interface Claim {
   /** The claim is the key of this prefix and the id of its lease. */
   readonly prefix: string;
+  /** The value of the claim, which names its holder. Version 1.3 leaves it empty. */
+  readonly host: string;
   readonly ttlMs: number;
   /** Withdraws the claim. */
   readonly signal: AbortSignal;
@@ -29,13 +31,13 @@ export async function keepClaim(client: Client, claim: Claim): Promise<void> {
 
 /** A lease of its own ends the claim also if the store does not answer at the end. */
 async function writeAndKeep(client: Client, claim: Claim): Promise<void> {
-  const { prefix, ttlMs, signal } = claim;
+  const { prefix, host, ttlMs, signal } = claim;
   const lifetime = new Lifetime(client.clock, ttlMs, momentOf(client.clock));
   const { id: leaseId } = await client.leases.grant({ ttl: Math.ceil(ttlMs / 1_000) });
   const renewals = new KeepAliveLoop(wireOf(client), { leaseId, ttlMs, lifetime });
   const over = new LinkedController(signal);
   try {
-    await client.put(prefix + leaseId, '', { lease: leaseId, signal });
+    await client.put(prefix + leaseId, host, { lease: leaseId, signal });
     claim.written(leaseId);
     renewals.start({ renewed: (sent) => lifetime.renewed(sent), gone: () => over.abort() });
     await pause(client.clock, Infinity, over.signal);

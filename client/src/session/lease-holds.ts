@@ -9,6 +9,7 @@ import { bundleAdvice, InvalidError, invalid } from '../errors.ts';
 import { warnOnce } from '../option-warnings.ts';
 import type { KeepAliveEvents } from './keep-alive.ts';
 import {
+  type HeldEntry,
   type HeldLease,
   type HoldMessage,
   isEntryOfJob,
@@ -21,7 +22,7 @@ import type { Lifetime } from './lifetime.ts';
 
 /** Keeps a lease alive for the task of a job. */
 export interface LeaseHold {
-  /** Lets the lease renewer delete the job's entry after this time. */
+  /** Ends the hold after this time. The lease renewer then deletes the job's entry, if any. */
   limit(ms: number): void;
   /** Returns whether the lease is gone, and the lease renewer has written a claim instead. */
   isClaimed(): boolean;
@@ -34,7 +35,7 @@ interface HoldsOptions extends HeldLease {
   readonly keepAlive: 'loop' | 'worker' | undefined;
 }
 
-type Hold = Pick<HoldMessage, 'key' | 'claims' | 'until'>;
+type Hold = Pick<HoldMessage, 'entry' | 'until'>;
 
 type LineState =
   | { readonly kind: 'none' }
@@ -80,17 +81,18 @@ export class LeaseHolds {
     this.#ofSession = await this.hold(undefined);
   }
 
-  /** See {@link HoldMessage} for the parameters. */
-  async hold(key: string | undefined, claims?: string): Promise<LeaseHold> {
+  /** See {@link HoldMessage} for `entry`, and {@link LeaseHold.limit} for `limitMs`. */
+  async hold(entry: HeldEntry | undefined, limitMs = Infinity): Promise<LeaseHold> {
     const id = ++this.#lastId;
-    if (this.#state.kind === 'none') this.#state = { kind: 'opening', opened: this.#open(key) };
+    if (this.#state.kind === 'none') this.#state = { kind: 'opening', opened: this.#open() };
     if (this.#state.kind === 'opening') await this.#state.opened;
     this.#sayAlive();
-    this.#set(id, { key, claims, until: Infinity });
+    // With `worker`, a program that hangs keeps everything.
+    const endAfter = (ms: number): number =>
+      this.#options.keepAlive === 'worker' ? Infinity : this.#client.clock.now() + ms;
+    this.#set(id, { entry, until: endAfter(limitMs) });
     const limit = (ms: number): void => {
-      // With `worker`, a program that hangs keeps everything.
-      if (this.#options.keepAlive === 'worker' || !this.#holds.has(id)) return;
-      this.#set(id, { key, claims, until: this.#client.clock.now() + ms });
+      if (this.#holds.has(id)) this.#set(id, { entry, until: endAfter(ms) });
     };
     const isClaimed = (): boolean => {
       this.poll();
@@ -119,7 +121,7 @@ export class LeaseHolds {
    * @returns the end of that; undefined if no lease renewer looks after the key.
    */
   follow(key: string, onRead: (kv: KeyRead) => void): (() => void) | undefined {
-    const isRead = this.#options.keepAlive === 'worker';
+    const isRead = this.#isHeldWhole;
     if (!isRead && !isEntryOfJob(key)) return undefined;
     const all = this.#followed.get(key) ?? new Set();
     this.#followed.set(key, all.add(onRead));
@@ -133,6 +135,11 @@ export class LeaseHolds {
 
   get #channel(): RenewerChannel | undefined {
     return this.#state.kind === 'open' ? this.#state.channel : undefined;
+  }
+
+  get #isHeldWhole(): boolean {
+    for (const { entry } of this.#holds.values()) if (entry === undefined) return true;
+    return false;
   }
 
   #sayAlive(): void {
@@ -156,14 +163,13 @@ export class LeaseHolds {
     if (this.#session === undefined && this.#holds.size === 0) this.#close();
   }
 
-  /** @throws InvalidError if the thread does not start for the hold of a whole session. */
-  async #open(key: string | undefined): Promise<void> {
+  /** @throws InvalidError if the thread does not start with `keepAlive: 'worker'`. */
+  async #open(): Promise<void> {
     const channel = await this.#channelToThread().catch((cause: unknown) => {
-      if (key !== undefined) return warnOfNoThread(cause);
+      if (this.#options.keepAlive !== 'worker') return warnOfNoThread(cause);
       throw new InvalidError(
         'invalid_params',
-        `keepAlive: 'worker' cannot start its worker thread (${messageOf(cause)}); ` +
-          `${bundleAdvice}, or use keepAlive: 'loop'`,
+        `keepAlive: 'worker' cannot start its worker thread (${messageOf(cause)}); ${adviceFor(cause)}`,
         { cause },
       );
     });
@@ -246,6 +252,14 @@ function warnOfNoThread(reason: unknown): undefined {
   warnOnce(
     'stand-in',
     `cannot renew leases in a worker thread (${messageOf(reason)}), so a task that blocks the event loop can ` +
-      `lose its job; ${bundleAdvice}, or set keepAlive: 'loop'`,
+      `lose its job and its locks; ${adviceFor(reason)}`,
   );
+}
+
+function adviceFor(reason: unknown): string {
+  const { code, name } = Object(reason);
+  // Next.js copies the thread's file without its package.json, so Node may parse it as CommonJS.
+  const isFileMissing =
+    ['MODULE_NOT_FOUND', 'ERR_MODULE_NOT_FOUND'].includes(code) || name === 'SyntaxError';
+  return `${isFileMissing ? `${bundleAdvice}, or ` : ''}set keepAlive: 'loop' to run without the thread`;
 }

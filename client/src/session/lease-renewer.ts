@@ -3,7 +3,7 @@ import type { Client } from '../client.ts';
 import { wireOf } from '../connection/wire.ts';
 import type { KeyValue } from '../key-value.ts';
 import { op } from '../txn.ts';
-import { keepClaim } from './claim.ts';
+import { type Claim, keepClaim } from './claim.ts';
 import { KeepAliveLoop, renewalsPerTtl } from './keep-alive.ts';
 import { Lifetime, type Moment } from './lifetime.ts';
 
@@ -13,15 +13,20 @@ export interface HeldLease {
   readonly handoverDelayMs: number;
 }
 
+/** The queue entry of a job whose task is running, or of a lock that such a task works under. */
+export interface HeldEntry {
+  readonly key: string;
+  /** Takes the place of a job's entry if the lease is gone. */
+  readonly claim?: Pick<Claim, 'prefix' | 'host'> | undefined;
+}
+
 /** A reason to renew the lease. */
 export interface HoldMessage {
   readonly kind: 'hold';
   readonly id: number;
-  /** The entry of the job whose task runs. Undefined if all keys of the lease must stay. */
-  readonly key: string | undefined;
-  /** The prefix of the claim that takes the place of the entry if the lease is gone. */
-  readonly claims: string | undefined;
-  /** When the entry is deleted, by the monotonic clock. */
+  /** Undefined if all keys of the lease must stay. */
+  readonly entry: HeldEntry | undefined;
+  /** When the hold ends, and a job's entry is deleted, by the monotonic clock. */
   readonly until: number;
   /** When the last renewal of the session was sent. */
   readonly renewed: Moment;
@@ -58,8 +63,7 @@ export interface RenewerEvents {
 }
 
 interface Hold {
-  readonly key: string | undefined;
-  readonly claims: string | undefined;
+  readonly entry: HeldEntry | undefined;
   readonly released: AbortController;
   readonly cancelLimit: () => void;
 }
@@ -67,10 +71,11 @@ interface Hold {
 /**
  * Renews a lease while it has holds, whatever becomes of the session: its event loop may be
  * blocked, or it may be lost in an outage that the lease survives. If the lease is gone, it
- * writes a claim for each task. Usually runs in a thread.
+ * writes a claim for each job. Usually runs in a thread.
  *
  * Jobs share a lease, and those without a running task must not wait for a silent session. So when
- * the lease would have expired, the lease renewer deletes their entries.
+ * the lease would have expired, the lease renewer deletes their entries. The same goes for the other
+ * keys of a lost session that is held for a lock.
  */
 export class LeaseRenewer {
   readonly #client: Client;
@@ -109,17 +114,18 @@ export class LeaseRenewer {
     for (const id of [...this.#holds.keys()]) this.#release(id);
   }
 
-  #hold({ id, key, claims, until, renewed }: HoldMessage): void {
+  #hold({ id, entry, until, renewed }: HoldMessage): void {
     const { clock } = this.#client;
     const giveUp = (): void => {
       this.#release(id);
       // After a failure, the entry goes with the lease or with the idle entries.
-      if (key !== undefined) this.#deleteEntries((entry) => entry === idOf(key)).catch(() => {});
+      if (entry !== undefined && isEntryOfJob(entry.key))
+        this.#deleteEntries((key) => idOf(key) === idOf(entry.key)).catch(() => {});
     };
     this.#holds.get(id)?.cancelLimit();
     const cancelLimit = until < Infinity ? clock.after(until - clock.now(), giveUp) : () => {};
     const released = this.#holds.get(id)?.released ?? new AbortController();
-    this.#holds.set(id, { key, claims, released, cancelLimit });
+    this.#holds.set(id, { entry, released, cancelLimit });
     this.#renewals ??= this.#renewFrom(renewed);
   }
 
@@ -153,10 +159,10 @@ export class LeaseRenewer {
 
   #claimAll(): void {
     const { ttlMs } = this.#lease;
-    for (const [id, { claims: prefix, released }] of this.#holds) {
-      if (prefix === undefined) continue;
+    for (const [id, { entry, released }] of this.#holds) {
+      if (entry?.claim === undefined) continue;
       const written = (leaseId: LeaseId): void => this.#report({ kind: 'claimed', id, leaseId });
-      void keepClaim(this.#client, { prefix, ttlMs, signal: released.signal, written });
+      void keepClaim(this.#client, { ...entry.claim, ttlMs, signal: released.signal, written });
     }
   }
 
@@ -165,7 +171,7 @@ export class LeaseRenewer {
   }
 
   get #heldKeys(): readonly (string | undefined)[] {
-    return [...this.#holds.values()].map(({ key }) => key);
+    return [...this.#holds.values()].map(({ entry }) => entry?.key);
   }
 
   /** Does what the watches and the expiry of the lease would do without a lease renewer. */
@@ -176,7 +182,7 @@ export class LeaseRenewer {
       for (const key of new Set([...this.#followed, ...this.#heldKeys])) {
         if (key !== undefined) await this.#read(key);
       }
-      if (this.#isAbandoned) await this.#deleteEntries((entry) => this.#isIdle(entry));
+      if (this.#isAbandoned) await this.#deleteEntries((key) => this.#isIdle(key));
     } catch {
       // The next renewal repeats it.
     } finally {
@@ -195,16 +201,19 @@ export class LeaseRenewer {
     return this.#silentMs >= ttlMs + handoverDelayMs && !this.#heldKeys.includes(undefined);
   }
 
-  #isIdle(entry: string): boolean {
-    return this.#isAbandoned && !this.#heldKeys.some((key) => key && idOf(key) === entry);
+  #isIdle(key: string): boolean {
+    const held = this.#heldKeys.filter((one) => one !== undefined);
+    // The session of a job may be merely blocked, and its task may use the other keys.
+    if (held.every(isEntryOfJob) && !isEntryOfJob(key)) return false;
+    return this.#isAbandoned && !held.some((one) => idOf(one) === idOf(key));
   }
 
-  /** Deletes entries of jobs, each with the keys beside it. The session is told first. */
-  async #deleteEntries(isChosen: (id: string) => boolean): Promise<void> {
+  /** Deletes entries, each with the keys beside it. The session is told first. */
+  async #deleteEntries(isChosen: (key: string) => boolean): Promise<void> {
     const lease = await this.#client.leases.timeToLive(this.#lease.leaseId, { keys: true });
     const entries = new Map<string, string[]>();
     for (const key of lease?.keys ?? []) {
-      if (typeof key !== 'string' || !isEntryOfJob(key) || !isChosen(idOf(key))) continue;
+      if (typeof key !== 'string' || !isChosen(key)) continue;
       entries.set(idOf(key), [...(entries.get(idOf(key)) ?? []), key]);
       this.#report({ kind: 'read', key, kv: undefined });
     }

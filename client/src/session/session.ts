@@ -17,7 +17,7 @@ import { checkedOptions, type OptionRules, rule } from '../option-rules.ts';
 import { checkTtl } from '../option-warnings.ts';
 import { type KeepAliveEvents, KeepAliveLoop } from './keep-alive.ts';
 import { type LeaseHold, LeaseHolds } from './lease-holds.ts';
-import type { KeyRead } from './lease-renewer.ts';
+import type { HeldEntry, KeyRead } from './lease-renewer.ts';
 import { Lifetime, momentOf } from './lifetime.ts';
 import { SessionSupply } from './session-supply.ts';
 
@@ -30,7 +30,8 @@ type KeepAliveOption =
        * longer than the TTL. If the client's `tls` or `auth` is a function, the worker receives new
        * values only while the event loop is running. A process has at most one such worker.
        *
-       * By default, only jobs use the worker, and only while their task is running.
+       * By default, the worker renews only a job and the locks its task acquires, and only while
+       * that task is running.
        */
       readonly keepAlive?: 'loop' | 'worker';
     }
@@ -374,11 +375,13 @@ export class Session implements AsyncDisposable {
   }
 
   /**
-   * @internal Keeps the lease alive for the task of the job with this entry, also while the event
-   * loop is blocked, and after this session is lost. Never rejects.
+   * @internal Keeps the lease alive for the task of a job, even while the event loop is blocked and
+   * after this session is lost. Never rejects.
+   * @param entry undefined to keep all keys of the lease.
+   * @param limitMs see `LeaseHold.limit`.
    */
-  hold(key: string, claims: string): Promise<LeaseHold> {
-    return this.#holds.hold(key, claims);
+  hold(entry: HeldEntry | undefined, limitMs?: number): Promise<LeaseHold> {
+    return this.#holds.hold(entry, limitMs);
   }
 
   /** @internal Ends the session when a request has shown that its lease does not exist, before the next renewal does. */

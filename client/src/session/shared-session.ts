@@ -1,6 +1,9 @@
+import type { LeaseId } from '@lockstep/client/protocol';
 import type { Client } from '../client.ts';
 import { type LeaseOptions, Session, ttlDefault } from './session.ts';
 import { SessionSupply } from './session-supply.ts';
+
+type Kind = 'locks' | 'jobs' | `locks of tasks within ${number} ms`;
 
 const ofClients = new WeakMap<Client, Map<string, SharedSession>>();
 
@@ -11,18 +14,37 @@ export class SharedSession extends SessionSupply<Session> {
   readonly client: Client;
   /** Jobs count themselves, so that the last one closes the session. Locks leave it open. */
   users = 0;
+  readonly #kind: Kind;
+  readonly #lease: LeaseOptions;
 
-  private constructor(client: Client, lease: LeaseOptions) {
+  private constructor(client: Client, kind: Kind, lease: LeaseOptions) {
     super(() => Session.open(client, lease));
     this.client = client;
+    this.#kind = kind;
+    this.#lease = lease;
   }
 
-  static of(client: Client, kind: 'locks' | 'jobs', lease: LeaseOptions): SharedSession {
+  static of(client: Client, kind: Kind, lease: LeaseOptions): SharedSession {
     const all = ofClients.get(client) ?? new Map<string, SharedSession>();
     const id = JSON.stringify({ kind, ...lease, ttl: lease.ttl ?? ttlDefault });
-    const shared = all.get(id) ?? new SharedSession(client, lease);
+    const shared = all.get(id) ?? new SharedSession(client, kind, lease);
     ofClients.set(client, all.set(id, shared));
     return shared;
+  }
+
+  /** Returns the leases of the client's locks, except those that are lost. */
+  static leasesOfLocks(client: Client): readonly LeaseId[] {
+    return [...(ofClients.get(client)?.values() ?? [])]
+      .filter((shared) => shared.#kind !== 'jobs' && shared.remainingMs() > 0)
+      .flatMap(({ latest }) => latest?.leaseId ?? []);
+  }
+
+  /**
+   * Returns the session for the locks of job tasks. Its lease is renewed while a task blocks the
+   * event loop, so other locks, and tasks with another `maxMs`, must not share it.
+   */
+  forTasks(maxMs: number): SharedSession {
+    return SharedSession.of(this.client, `locks of tasks within ${maxMs} ms`, this.#lease);
   }
 
   remainingMs(): number {

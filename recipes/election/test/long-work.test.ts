@@ -1,16 +1,17 @@
 /** No attempt starts beside a task that still works. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { pause } from '@lockstep/client';
+import { type Client, pause, Session } from '@lockstep/client';
 import {
   type CronJobOptions,
   inspectJob,
   type JobContext,
   PeriodicJob,
   type PeriodicJobOptions,
+  runJobNow,
 } from '@lockstep/election';
-import { remarkOn } from '@lockstep/election/internal';
-import { Mutex } from '@lockstep/locks';
+import { jobProblems, remarkOn } from '@lockstep/election/internal';
+import { freeLock, type Lockable, Mutex, RwLock, Semaphore } from '@lockstep/locks';
 import type { TestCluster } from '@lockstep/server/testing';
 import { cuttableClient, startCluster } from '../../../test/support/contenders.ts';
 import { NodeProcess } from '../../../test/support/node-process.ts';
@@ -187,4 +188,156 @@ test('the history shows an overlap after a partition, although the old task neve
   cutOff(false);
   await cluster.advance(15_000);
   assert.deepEqual(await replicas.history('job'), [`succeeded: ${overlap}`]);
+});
+
+test('a claim names its holder, and needs attention only once a run is late', async (t) => {
+  const [cluster, replicas] = await replicasOf(t);
+  const { client, cutOff } = cuttableClient(cluster);
+  const errors: unknown[] = [];
+  const everyMs = 40_000;
+  const task = (): Promise<void> => pause(cluster.clock, 200_000);
+  new PeriodicJob(client, 'job', { everyMs, identity: 'old', task })
+    .run({ onError: (error) => errors.push(error) })
+    .catch(nothing);
+  await cluster.advance(100);
+  await replicas.start('job', { everyMs }, nothing);
+  cutOff(true);
+  await cluster.advance(45_000);
+  cutOff(false);
+  const operator = cluster.client();
+  const lookAfter = async (ms: number): Promise<unknown[]> => {
+    await cluster.advance(ms);
+    const status = await inspectJob(operator, 'job');
+    const delay = jobProblems(status, cluster.clock.wall()).find(({ kind }) => kind === 'overdue');
+    return [status.blockedBy, delay?.detail];
+  };
+  const cause = 'old lost leadership but is still running its task';
+  assert.deepEqual(await lookAfter(15_000), ['old', undefined]);
+  assert.deepEqual(await lookAfter(110_000), ['old', `${cause}, so later runs cannot start`]);
+  assert.match(String(errors.at(-1)), /no other run can start until it finishes/);
+  await cluster.advanceUntil(assert.rejects(runJobNow(operator, 'job'), new RegExp(cause)));
+  assert.deepEqual(replicas.starts, ['job on a at 40']);
+  assert.deepEqual(await lookAfter(25_000), [undefined, undefined]);
+  assert.deepEqual(replicas.starts, ['job on a at 40', 'job on a at 200']);
+});
+
+/** Resolves with the second in which another process gets the lock. */
+function secondOfHandover(cluster: TestCluster, lock: Lockable): Promise<number> {
+  return lock.run(() => Math.round(cluster.now / 1_000));
+}
+
+for (const [kind, lockOf] of Object.entries<(from: Client | Session) => Lockable>({
+  mutex: (from) => new Mutex(from, 'db'),
+  'write lock': (from) => new RwLock(from, 'db').write,
+  permit: (from) => new Semaphore(from, 'db', { limit: 1 }),
+})) {
+  test(`a blocking task keeps its ${kind}, while the other locks of its process expire`, async (t) => {
+    const [cluster, replicas] = await replicasOf(t);
+    const outside = await new Mutex(
+      replicas.processes[0]?.client ?? assert.fail(),
+      'other',
+    ).acquire();
+    await replicas.start('job', daily, (process) =>
+      lockOf(process.client).run(() => replicas.block(process, 40_000)),
+    );
+    const locks = [lockOf(cluster.client()), new Mutex(cluster.client(), 'other')];
+    const seconds = Promise.all(locks.map((lock) => secondOfHandover(cluster, lock)));
+    await cluster.advance(60_000);
+    assert.deepEqual([await seconds, outside.lost.aborted], [[40, 10], true]);
+    assert.deepEqual(replicas.starts, ['job on a at 0']);
+  });
+}
+
+for (const [what, options, second] of [
+  ['until it returns', daily, 40],
+  ['until one TTL after maxMs', { ...daily, maxMs: 21_000 }, 30],
+  ["beyond maxMs with keepAlive: 'worker'", { ...daily, maxMs: 21_000, keepAlive: 'worker' }, 40],
+  ["for one TTL with keepAlive: 'loop'", { ...daily, keepAlive: 'loop' }, 10],
+] as const) {
+  for (const from of ['client', 'session'] as const) {
+    test(`a blocking task keeps a lock of a ${from} ${what}`, async (t) => {
+      const [cluster, replicas] = await replicasOf(t);
+      // The lock of a task without a limit must not extend that of the other task.
+      await replicas.start('other', daily, ({ client }) =>
+        new Mutex(client, 'other').run(() => new Promise(nothing)),
+      );
+      await replicas.start('job', options, async (process) => {
+        const source = from === 'client' ? process.client : await Session.open(process.client);
+        await new Mutex(source, 'db').run(() => replicas.block(process, 40_000));
+      });
+      const handover = secondOfHandover(cluster, new Mutex(cluster.client(), 'db'));
+      assert.equal(await cluster.advanceUntil(handover, 60_000), second);
+    });
+  }
+}
+
+test('a lock that outlives its task expires like any other', async (t) => {
+  const [cluster, replicas] = await replicasOf(t);
+  await replicas.start('job', daily, ({ client }) => new Mutex(client, 'db').acquire());
+  replicas.processes[0]?.suspend('loop');
+  const handover = secondOfHandover(cluster, new Mutex(cluster.client(), 'db'));
+  assert.equal(await cluster.advanceUntil(handover, 60_000), 10);
+});
+
+test('a blocking task learns that an operator has freed its lock before the next holder starts', async (t) => {
+  const [cluster, replicas] = await replicasOf(t);
+  const remaining: (() => number)[] = [];
+  await replicas.start('job', daily, (process) =>
+    new Mutex(process.client, 'db').run((lock) => {
+      remaining.push(() => lock.remainingMs());
+      return replicas.block(process, 40_000);
+    }),
+  );
+  const mutex = new Mutex(cluster.client(), 'db');
+  void freeLock(cluster.client(), (await mutex.inspect()).holder ?? assert.fail());
+  const seen = mutex.run(() => remaining.map((ms) => ms()));
+  assert.deepEqual(await cluster.advanceUntil(seen, 30_000), [0]);
+});
+
+test('a task that ignores its signal keeps its lock through a restart of the only member, but no lock it has left', async (t) => {
+  const [cluster, replicas] = await replicasOf(t);
+  await replicas.start('job', daily, (process) =>
+    new Mutex(process.client, 'db').run(async () => {
+      await new Mutex(process.client, 'left').run(() => process.pause(10_000)).catch(nothing);
+      await process.pause(50_000);
+    }),
+  );
+  cluster.kill('a');
+  await cluster.advance(20_000);
+  cluster.restart('a');
+  const handovers = ['db', 'left'].map((name) =>
+    secondOfHandover(cluster, new Mutex(cluster.client(), name)),
+  );
+  const [kept, left = Infinity] = await cluster.advanceUntil(Promise.all(handovers), 90_000);
+  assert.equal(kept, 60);
+  assert.ok(left <= 30, `${left}`);
+});
+
+test('a task whose lock was lost in an outage can acquire it again', async (t) => {
+  const [cluster, replicas] = await replicasOf(t);
+  await replicas.start('job', daily, async (process) => {
+    const mutex = new Mutex(process.client, 'db');
+    await mutex.acquire();
+    await process.pause(20_000);
+    await mutex.run(nothing);
+  });
+  cluster.kill('a');
+  await cluster.advance(15_000);
+  cluster.restart('a');
+  await cluster.advance(30_000);
+  assert.match((await replicas.history('job')).join(), /^succeeded/);
+});
+
+test('with replaceOwn, a task and the rest of its process take turns', async (t) => {
+  const [cluster, replicas] = await replicasOf(t);
+  const { client } = replicas.processes[0] ?? assert.fail();
+  const mutex = new Mutex(client, 'db', { identity: 'a', replaceOwn: true });
+  const work = (): Promise<void> => mutex.run(() => pause(client.clock, 5_000));
+  const before = work();
+  await replicas.start('job', daily, work);
+  await cluster.advanceUntil(Promise.all([before, work()]));
+  assert.deepEqual(
+    [replicas.starts, await replicas.history('job')],
+    [['job on a at 0'], ['succeeded: ']],
+  );
 });

@@ -74,7 +74,7 @@ test('the job forgets the listeners that finished runs have left on their signal
   assert.deepEqual([told, warnings], [0, []]);
 });
 
-test('a task gets one object with the facts of its run, which also works as the term', async (t) => {
+test('a task gets one object that works as the term, and whose spread has the facts of the run', async (t) => {
   const cluster = await startCluster(t, 1);
   const client = cluster.client();
   const seen: unknown[] = [];
@@ -82,7 +82,7 @@ test('a task gets one object with the facts of its run, which also works as the 
     cron: '1 0 * * *',
     retries: 1,
     async task(context) {
-      const { signal, lost, token, txn, scheduledAt, attempt } = context;
+      const { signal, lost, token, txn, scheduledAt, attempt } = { ...context };
       if (attempt === 1) throw new Error('once more');
       await txn()
         .do(op.put('token', `${token}`))

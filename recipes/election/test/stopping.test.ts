@@ -1,11 +1,18 @@
 /** The two steps of a stop. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { pause } from '@lockstep/client';
 import { announceStop } from '@lockstep/client/internal';
-import { Election, inspectJob, type JobContext, PeriodicJob } from '@lockstep/election';
+import {
+  Election,
+  inspectJob,
+  type JobContext,
+  PeriodicJob,
+  type ScheduledTask,
+} from '@lockstep/election';
 import { remarkOn } from '@lockstep/election/internal';
 import { startCluster } from '../../../test/support/contenders.ts';
+import { NodeProcess } from '../../../test/support/node-process.ts';
 
 test('after the first step of a stop, another replica starts the run that is due', async (t) => {
   const cluster = await startCluster(t, 1);
@@ -120,3 +127,45 @@ test('without retries, the next leader reports a stopped run as such, and does n
     /^began,b: MissedRunError: [^,]* was interrupted and will not be retried: its process was stopped$/,
   );
 });
+
+/** Stops one replica after another during a task that never ends. Returns the attempts that have started. */
+async function attemptsOfDeploys(
+  t: TestContext,
+  options: { readonly everyMs: number; readonly retries: number },
+  end: 'drain' | 'kill',
+): Promise<number[]> {
+  const cluster = await startCluster(t, 1);
+  const attempts: number[] = [];
+  const task: ScheduledTask = (_, { number, attempt }) =>
+    new Promise(() => number === 1 && attempts.push(attempt));
+  for (let turn = 0; turn < 13; turn++) {
+    const process = new NodeProcess(cluster);
+    const job = new PeriodicJob(process.client, 'job', {
+      ...options,
+      retryDelayMs: 0,
+      ttl: 2,
+      task,
+    });
+    job.run({ onError: () => {} }).catch(() => {});
+    await cluster.advance(4_000);
+    if (end === 'drain') await cluster.advanceUntil(process.client.close({ drainMs: 1_000 }));
+    else {
+      announceStop(process.client, 1_000);
+      await cluster.advance(1_000);
+    }
+    process.kill();
+  }
+  return attempts;
+}
+
+for (const [what, options, end, count] of [
+  ['uses no retry, up to ten times', { everyMs: 3_600_000, retries: 1 }, 'drain', 12],
+  ['uses no retry if SIGKILL follows', { everyMs: 3_600_000, retries: 1 }, 'kill', 12],
+  ['uses a retry once the next run is due', { everyMs: 12_000, retries: 1 }, 'drain', 4],
+  ['does not repeat a run without retries', { everyMs: 3_600_000, retries: 0 }, 'drain', 1],
+] as const) {
+  test(`a graceful shutdown that cuts a task off ${what}`, async (t) => {
+    const expected = Array.from({ length: count }, (_, at) => at + 1);
+    assert.deepEqual(await attemptsOfDeploys(t, options, end), expected);
+  });
+}

@@ -14,6 +14,7 @@ import { measuredWait, type WaitDetails } from './measured-wait.ts';
 import { runsOf } from './reentry.ts';
 import { type RunLimit, runLimitRules, runTask, type Task } from './run-task.ts';
 import { type LockLeaseOptions, type SessionSource, sessionSource } from './session-source.ts';
+import { TaskLocks } from './task-locks.ts';
 
 export interface AcquireOptions {
   /** Aborts the wait. */
@@ -161,7 +162,8 @@ export abstract class Lockable<
   }
 
   #request(options: AcquireOptions & Options): LockRequest<Held> & WaitDetails {
-    const { name, session: source } = this;
+    const { name } = this;
+    const source = TaskLocks.sourceFor(this.session);
     const { signal, timeoutMs, onQueued } = options;
     const claims = this[lockSpecsOf](options);
     const kind = (claims.length === 1 ? claims[0]?.kind : undefined) ?? 'several';

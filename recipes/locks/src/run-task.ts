@@ -11,6 +11,7 @@ import { workUnder } from './held-locks.ts';
 import type { Lock } from './lock.ts';
 import type { LockSpec } from './lock-spec.ts';
 import { Run } from './reentry.ts';
+import { TaskLocks } from './task-locks.ts';
 
 export interface RunLimit {
   /**
@@ -43,6 +44,7 @@ export async function runTask<Held extends Lock, Result>(
   const run = new Run(client, claims, lock.keys);
   const name = (): string => workUnder(claims.map((claim) => claim.name));
   const finish = keepOpen(client, () => run.awaitsCaller(), session, name);
+  const kept = TaskLocks.keep(session, lock.keys);
   const running = run.perform(() => {
     // The client may have been closed just after the lock was acquired.
     if (session.endedBy === 'close') session.assertValid();
@@ -66,6 +68,7 @@ export async function runTask<Held extends Lock, Result>(
     throw lock.current.isGivenUp || wasRefused ? stop.signal.reason : error;
   } finally {
     stopListening();
+    kept?.abort();
   }
 }
 

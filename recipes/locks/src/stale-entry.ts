@@ -1,5 +1,5 @@
 import { type CallOptions, compare, op, type Session } from '@lockstep/client';
-import { invalid } from '@lockstep/client/internal';
+import { invalid, SharedSession } from '@lockstep/client/internal';
 import { type HolderOptions, holderOf } from './holder.ts';
 import { isQueueEntry, type QueueKind } from './name.ts';
 import { readQueues } from './queue.ts';
@@ -32,10 +32,11 @@ export async function removeStaleEntries(
 ): Promise<void> {
   for (const prefix of prefixes) {
     const { kvs } = await readQueues(session.client, [prefix], call);
+    const ownLeases = [session.leaseId, ...SharedSession.leasesOfLocks(session.client)];
     const stale = kvs
       .filter((kv) => isQueueEntry(kv, prefix, kind))
       .map(holderOf)
-      .filter((holder) => holder.identity === identity && holder.lease !== session.leaseId);
+      .filter((holder) => holder.identity === identity && !ownLeases.includes(holder.lease));
     for (const { key, token } of stale) {
       const exists = compare.createRevision(key, '=', token);
       await session.client.txn().if(exists).do(op.delete(key)).commit(call);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFile, type PromiseWithChild } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -20,6 +20,7 @@ const run = promisify(execFile);
 const preamble = `
 import { Client } from '@lockstep/client';
 import { PeriodicJob } from '@lockstep/election';
+import { Mutex } from '@lockstep/locks';
 const connect = () => new Client({ endpoints: process.env.ENDPOINTS });
 const block = (ms) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 /** Runs a job until its first call has ended. */
@@ -43,26 +44,43 @@ test('the thread of jobs', async (t) => {
   const { endpoints } = await startCluster(t, 1);
   await using client = new Client({ endpoints });
   const options = { cwd: root, env: { ENDPOINTS: endpoints.join() }, timeout: 120_000 };
-  const node = (program: string): PromiseWithChild<{ stdout: string; stderr: string }> =>
-    run(process.execPath, ['--input-type=module', '-e', preamble + program], options);
+  const node = (program: string, env = {}): PromiseWithChild<{ stdout: string; stderr: string }> =>
+    run(process.execPath, ['--input-type=module', '-e', preamble + program], {
+      ...options,
+      env: { ...options.env, ...env },
+    });
 
-  await t.test('keeps the jobs of two clients through synchronous work, and is one', async () => {
-    const { stdout, stderr } = await node(`
+  await t.test(
+    'keeps the jobs and locks of two clients through synchronous work, is one, and runs no preload',
+    async (t) => {
+      const folder = mkdtempSync(join(tmpdir(), 'lockstep-preload-'));
+      t.after(() => rmSync(folder, { recursive: true }));
+      const preload = join(folder, 'preload.cjs');
+      writeFileSync(
+        preload,
+        "require('node:assert').ok(require('node:worker_threads').isMainThread);",
+      );
+      // Node rejects the second flag in the `env` option of a worker.
+      const NODE_OPTIONS = `--require ${JSON.stringify(preload)} --use-openssl-ca`;
+      const program = `
       let threads = 0;
       process.on('worker', () => threads++);
       const { setTimeout: sleep } = await import('node:timers/promises');
       let waiting = 2;
-      const task = async ({ assertHeld }) => {
-        if (--waiting === 0) block(9_000);
-        while (waiting > 0) await sleep(10);
-        assertHeld();
-      };
+      const task = ({ assertHeld, session, key }) =>
+        new Mutex(session.client, key + '.lock', { ttl: 4 }).run(async () => {
+          if (--waiting === 0) block(9_000);
+          while (waiting > 0) await sleep(10);
+          assertHeld();
+        });
       await Promise.all([runOnce('a', {}, task), runOnce('b', {}, task)]);
-      console.log(threads);`);
-    assert.deepEqual([stdout, stderr], ['1\n', '']);
-    for (const name of ['a', 'b'])
-      assert.equal((await inspectJob(client, name)).lastRun?.state, 'succeeded');
-  });
+      console.log(threads, process.env.NODE_OPTIONS);`;
+      const { stdout, stderr } = await node(program, { NODE_OPTIONS });
+      assert.deepEqual([stdout, stderr], [`1 ${NODE_OPTIONS}\n`, '']);
+      for (const name of ['a', 'b'])
+        assert.equal((await inspectJob(client, name)).lastRun?.state, 'succeeded');
+    },
+  );
 
   await t.test('frees the job of a task that blocks beyond maxMs, and tells the task', async () => {
     const running = node(`
@@ -123,5 +141,17 @@ test('the thread of jobs', async (t) => {
       1,
       stderr,
     );
+    assert.match(stderr, /--external:lockstep.*serverExternalPackages/);
+  });
+
+  await t.test('is missing with the dial option, which gets no advice on bundles', async () => {
+    const { stderr } = await node(`
+      const { dialNode: dial } = await import('./client/dist/src/connection/transport-node.js');
+      const client = new Client({ endpoints: process.env.ENDPOINTS, dial });
+      const job = new PeriodicJob(client, 'dial', { everyMs: 3_600_000, task: () => job.stop() });
+      await job.run();
+      await client.close();`);
+    assert.match(stderr, /cannot use the dial option.*; set keepAlive: 'loop'/);
+    assert.doesNotMatch(stderr, /bundle/);
   });
 });

@@ -1,6 +1,6 @@
-import { DeadlineError } from '@lockstep/client';
+import { DeadlineError, type LeaseOptions } from '@lockstep/client';
 import { keepOpen, LinkedController } from '@lockstep/client/internal';
-import { Run, runsOf, withLimit } from '@lockstep/locks/internal';
+import { Run, runsOf, TaskLocks, withLimit } from '@lockstep/locks/internal';
 import { isStopReason } from '../running.ts';
 import type { Term } from '../term.ts';
 import type { ContextTask, JobContext, ScheduledRun } from './job-run.ts';
@@ -17,6 +17,7 @@ interface Callee {
   readonly name: string;
   readonly task: ContextTask;
   readonly maxMs: number | undefined;
+  readonly keepAlive: LeaseOptions['keepAlive'];
 }
 
 interface CallSignals {
@@ -28,7 +29,7 @@ interface CallSignals {
 
 /** Calls the task of a job once, with its time limit. Never rejects. */
 export async function callTask(
-  { name, task, maxMs }: Callee,
+  { name, task, maxMs, keepAlive }: Callee,
   term: Term,
   run: Omit<ScheduledRun, 'stop'>,
   { jobStop, over }: CallSignals,
@@ -39,14 +40,19 @@ export async function callTask(
   const lost = new LinkedController(term.lost);
   const { scheduledAt, attempt } = run;
   const context = contextOf(term, { signal, lost: lost.signal, scheduledAt, attempt });
-  const { client } = term.session;
+  const { session } = term;
+  const { client } = session;
   const what = `run ${run.number} of ${JSON.stringify(name)}`;
   const around = runsOf(client);
   const isCaller = (): boolean => around.some((one) => one.awaitsCaller());
   const finish = keepOpen(client, isCaller, undefined, () => what);
+  const work = (): unknown => Run.awaitPart(() => task(context, { ...run, stop: signal }));
+  // With `worker`, a program that hangs keeps everything.
+  const heldMs = keepAlive === 'worker' ? Infinity : (maxMs ?? Infinity);
+  const locks = { session, maxMs: heldMs, over: over.signal };
   const call = async (): Promise<CallEnd> => {
     try {
-      await Run.awaitPart(() => task(context, { ...run, stop: signal }));
+      await (keepAlive === 'loop' ? work() : TaskLocks.during(locks, work));
       return { state: 'succeeded', wasStopped: signal.aborted };
     } catch (error) {
       return { state: isStopReason(error, jobStop) ? 'interrupted' : 'failed', error };
@@ -82,16 +88,17 @@ export async function callTask(
 
 type OwnFields = Pick<JobContext, 'signal' | 'lost' | 'scheduledAt' | 'attempt'>;
 
-/** Returns the term with fields of one call. A term has private fields, so no heir of it works. */
+/**
+ * Returns the term with the fields of one call, as own properties that a spread copies. Other members
+ * are forwarded, because they use the term's private fields.
+ */
 function contextOf(term: Term, own: OwnFields): JobContext {
-  const view = new Proxy(term, {
+  const fields = Object.setPrototypeOf({ ...term, ...own }, Object.getPrototypeOf(term));
+  return new Proxy(fields, {
     get(_, name): unknown {
-      if (Object.hasOwn(own, name)) return Reflect.get(own, name);
+      if (Object.hasOwn(fields, name)) return fields[name];
       const value: unknown = Reflect.get(term, name);
       return typeof value === 'function' && name !== 'constructor' ? value.bind(term) : value;
     },
-    set: (_, name, value) => Reflect.set(term, name, value),
-    has: (_, name) => name in own || name in term,
   });
-  return view as JobContext;
 }

@@ -78,7 +78,7 @@ export interface Attempt {
   /** Counts the runs from 1. The attempts of a run have the same number. */
   readonly number: number;
   readonly attempt: number;
-  /** How many attempts of the run have used up no retry, because a clean stop has ended them. */
+  /** How many attempts of the run have used up no retry, because of a graceful shutdown. */
   readonly stops: number;
   /** With a period, and for a requested run: the start of the first attempt. */
   readonly scheduledAt: number;

@@ -11,6 +11,10 @@ import type { Term } from '../term.ts';
  * again.
  */
 export interface JobContext extends Term {
+  /** Aborts when the task should stop: on shutdown, after `maxMs`, or when leadership is lost. */
+  readonly signal: AbortSignal;
+  /** Aborts when leadership is lost. */
+  readonly lost: AbortSignal;
   /**
    * The time the run was due, which identifies the run. With `everyMs`, this is when its first
    * attempt started.

@@ -1,4 +1,11 @@
-import { type Client, compare, DeadlineError, op, pause } from '@lockstep/client';
+import {
+  type Client,
+  compare,
+  DeadlineError,
+  type LeaseOptions,
+  op,
+  pause,
+} from '@lockstep/client';
 import { type LeaseHold, LinkedController, stoppingOf } from '@lockstep/client/internal';
 import { detectLoss, Refusals, whenAborted } from '@lockstep/locks/internal';
 import { MissedRunError, OverdueRunError } from '../errors.ts';
@@ -24,6 +31,7 @@ import {
   type JobView,
   nextStep,
   type Step,
+  stopStep,
 } from './job-step.ts';
 import { answerTo } from './run-requests.ts';
 
@@ -32,6 +40,7 @@ export interface Job {
   readonly name: string;
   readonly task: ContextTask;
   readonly maxMs: number | undefined;
+  readonly keepAlive: LeaseOptions['keepAlive'];
   readonly rules: JobRules;
 }
 
@@ -182,6 +191,7 @@ export class JobRuns {
       case 'adopt':
       case 'miss':
       case 'end':
+      case 'note stop':
       case 'plan retry':
       case 'end pause':
         return this.#write(step, keys);
@@ -190,7 +200,12 @@ export class JobRuns {
 
   /** Keeps the job for this process during the work, also if the term is lost or the loop blocked. */
   async #holding(work: (hold: LeaseHold) => Promise<void>): Promise<void> {
-    const hold = await this.#term.session.hold(this.#term.key, claimsPrefixOf(this.#job.name));
+    const { name, rules } = this.#job;
+    const { session, key } = this.#term;
+    const hold = await session.hold({
+      key,
+      claim: { prefix: claimsPrefixOf(name), host: rules.host },
+    });
     try {
       await work(hold);
     } finally {
@@ -219,14 +234,14 @@ export class JobRuns {
     const { maxMs = Infinity } = this.#job;
     // The timers of `callTask` keep the same limit, unless the task blocks them.
     hold.limit(maxMs + session.ttlMs + session.handoverDelayMs);
-    const called = await this.#perform(run, keys);
+    const called = await this.#perform(run, keys, hold);
     // A term that an outage has ended does not wait for the store.
     if (called.state !== 'interrupted' || this.#term.remainingMs() > 0 || hold.isClaimed())
       await this.#recordEnd(keys);
   }
 
   /** Calls the task, and remembers and reports how it has ended. */
-  async #perform(run: Attempt, keys: JobKeys): Promise<CallEnd> {
+  async #perform(run: Attempt, keys: JobKeys, hold: LeaseHold): Promise<CallEnd> {
     const { number, attempt, scheduledAt, startedAt, lastStartedAt } = run;
     const shown = {
       number,
@@ -238,10 +253,15 @@ export class JobRuns {
     this.#memory.call = { kind: 'running' };
     const over = new AbortController();
     const forget = whenAborted(this.#term.lost, () => void this.#watchStraggler(run, over.signal));
+    const forgetStop = whenAborted(
+      this.#halt.signal,
+      () => void this.#recordStop(run, over.signal),
+    );
     const call = callTask(this.#job, this.#term, shown, { jobStop: this.#stop, over });
-    const called = await this.#supervise(call, run, keys);
+    const called = await this.#supervise(call, run, keys, hold);
     detectLoss(this.#term);
     forget();
+    forgetStop();
     const at = this.#job.client.clock.wall();
     const isDone = called.state === 'succeeded' || called.state === 'done late';
     if (called.state === 'failed' || called.state === 'done late')
@@ -259,6 +279,22 @@ export class JobRuns {
     const halt = this.#halt.signal;
     if (rules.retries > 0) await pause(client.clock, signalDelayMs, halt);
     return halt.aborted && this.#term.remainingMs() > 0;
+  }
+
+  /** Records a graceful shutdown as it begins: the process may exit or be killed before the task ends. */
+  async #recordStop(run: Attempt, over: AbortSignal): Promise<void> {
+    const { clock } = this.#job.client;
+    const at = clock.wall();
+    while (!over.aborted && this.#term.remainingMs() > 0) {
+      try {
+        const keys = await this.#feed.read({ signal: over });
+        const step = stopStep(this.#viewOf(keys), run, at);
+        if (step === undefined || (await this.#write(step, keys))) return;
+      } catch {
+        // If the store stays unreachable, the attempt counts as it does after a crash.
+        await pause(clock, retryMs, over);
+      }
+    }
   }
 
   async #watchStraggler(run: Attempt, over: AbortSignal): Promise<void> {
@@ -293,7 +329,12 @@ export class JobRuns {
   }
 
   /** Waits for the end of a call. While the next run is due, reports that now and then. */
-  async #supervise(call: Promise<CallEnd>, run: Attempt, keys: JobKeys): Promise<CallEnd> {
+  async #supervise(
+    call: Promise<CallEnd>,
+    run: Attempt,
+    keys: JobKeys,
+    hold: LeaseHold,
+  ): Promise<CallEnd> {
     const { client, name, maxMs, rules } = this.#job;
     const { clock } = client;
     const over = new AbortController();
@@ -307,7 +348,8 @@ export class JobRuns {
       if (isLeader && !this.#stop.aborted && kind !== 'due' && kind !== 'missed') continue;
       const runningMs = clock.now() - beganMs;
       afterMs = Math.min(Math.max(runningMs, reportMsMin), reportMsMax);
-      const consequence = isLeader
+      const isBlocking = isLeader || hold.isClaimed();
+      const consequence = isBlocking
         ? `no other run can start until it finishes${maxMs === undefined ? '; set maxMs to limit how long a run can take' : ''}`
         : 'it has lost leadership, so it may overlap with other runs';
       this.#reports.error(new OverdueRunError(name, run.number, runningMs, consequence));

@@ -63,7 +63,7 @@ export interface JobView {
 /** A step that replaces the record. */
 export type Change = { readonly record: JobRecord } & (
   | { readonly kind: 'start' | 'start on request' | 'end'; readonly run: Attempt }
-  | { readonly kind: 'plan retry' | 'drop retry' | 'give up'; readonly run: Attempt }
+  | { readonly kind: 'plan retry' | 'drop retry' | 'give up' | 'note stop'; readonly run: Attempt }
   | { readonly kind: 'adopt' | 'miss' | 'report' | 'pass restore' }
   | { readonly kind: 'begin pause' | 'pass pause' | 'end pause' }
 );
@@ -120,11 +120,7 @@ export function endStep({ record, call, rules }: JobView): Change | undefined {
     if (at <= phase.retryAt) return undefined;
     return { kind: 'end', run, record: withRetry(record, phase.run, end, at + rules.retryDelayMs) };
   }
-  const isFree =
-    isCleanStop &&
-    rules.retries > 0 &&
-    run.stops < stopsMax &&
-    at < rules.plan.after(run.scheduledAt);
+  const isFree = isCleanStop && isFreeStop(run, rules, at);
   if (isFree || hasRetry(run, rules)) {
     const counted = isFree ? { ...run, stops: run.stops + 1 } : run;
     return { kind: 'end', run, record: withRetry(record, counted, end, at + rules.retryDelayMs) };
@@ -135,6 +131,24 @@ export function endStep({ record, call, rules }: JobView): Change | undefined {
   if (!isCleanStop) return undefined;
   const stopped = { kind: 'stopped', run, token: phase.token } as const;
   return { kind: 'end', run, record: { ...ended, phase: stopped } };
+}
+
+/**
+ * Returns the step that counts a graceful shutdown while the task still runs, because the process
+ * may exit first. If the task does end, {@link endStep} replaces this count.
+ * @param run the attempt as it was started.
+ */
+export function stopStep({ record, rules }: JobView, run: Attempt, at: number): Change | undefined {
+  const { phase } = record;
+  if (phase.kind !== 'running' || !isSameAttempt(phase.run, run)) return undefined;
+  if (phase.run.stops > run.stops || !isFreeStop(run, rules, at)) return undefined;
+  const counted = { ...phase, run: { ...run, stops: run.stops + 1 }, hasRetry: true };
+  return { kind: 'note stop', run, record: { ...record, phase: counted } };
+}
+
+/** Returns whether a graceful shutdown at this time uses up no retry. */
+function isFreeStop(run: Attempt, rules: JobRules, at: number): boolean {
+  return rules.retries > 0 && run.stops < stopsMax && at < rules.plan.after(run.scheduledAt);
 }
 
 function hasRetry({ attempt, stops }: Attempt, { retries }: JobRules): boolean {

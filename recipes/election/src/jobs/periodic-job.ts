@@ -45,9 +45,9 @@ interface JobOptions extends Omit<ElectionOptions<string>, 'value' | 'codec'> {
    * that was already done. No other run starts in the meantime. Default: 0, so no run ever starts
    * twice.
    *
-   * - An attempt cut short by a graceful shutdown, as in a deployment, does not use up a retry.
-   *   This applies up to ten times per run, and only until the next scheduled time. `attempt` still
-   *   counts these attempts.
+   * - An attempt cut short by a graceful shutdown, as in a deployment, does not use up a retry,
+   *   even if the process exits before the task has finished. This applies up to ten times per run,
+   *   and only until the next scheduled time. `attempt` still counts these attempts.
    * - If the leader changes, the new leader runs the remaining retries.
    * - An attempt that succeeds after losing leadership still cancels the remaining retries. A retry
    *   that has already started continues, but its result is ignored.
@@ -154,9 +154,9 @@ const activeJobs = new WeakMap<Client, Set<PeriodicJob>>();
  * or is interrupted with no retries left.
  *
  * While a task is running, a background thread also renews the lease, so the task keeps the job
- * even if it blocks the event loop or ignores its signal during an outage. A blocked process's
- * other jobs fail over to other processes after the TTL. With `keepAlive: 'loop'`, no thread is
- * started.
+ * even if it blocks the event loop or ignores its signal during an outage. The thread renews the
+ * locks that the task acquires as well. A blocked process's other jobs and locks fail over to other
+ * processes after the TTL. With `keepAlive: 'loop'`, no thread is started.
  *
  * With `cron`, each run is identified by its scheduled time. If several runs are due, only the most
  * recent one starts (see the `missed` option).
@@ -189,14 +189,14 @@ export class PeriodicJob {
       given,
       isCronJob(given) ? cronRules : periodRules,
     );
-    const { task, maxMs, retries = 0, retryDelayMs = retryDelayMsDefault } = options;
+    const { task, maxMs, keepAlive, retries = 0, retryDelayMs = retryDelayMsDefault } = options;
     this.name = name;
     this.#everyMs = options.everyMs;
     const candidate = Object.entries(options).filter(([option]) => option in candidateRules);
     this.#election = new Election(client, name, Object.fromEntries(candidate), 'job');
     const host = options.identity || processName();
     const rules = { ...timesOf(name, options), retries, retryDelayMs, host };
-    this.#job = { client, name, task, maxMs, rules };
+    this.#job = { client, name, task, maxMs, keepAlive, rules };
   }
 
   /**

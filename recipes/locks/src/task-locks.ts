@@ -1,0 +1,84 @@
+/** Renews the locks of a job's task from the worker thread, so that the task may block the event loop. */
+import type { Session } from '@lockstep/client';
+import { LinkedController, SharedSession, whenAborted } from '@lockstep/client/internal';
+import { AsyncLocalStorage } from '#async-context';
+import type { SessionSource } from './session-source.ts';
+
+interface JobTask {
+  /** The job's session, which the job already holds. */
+  readonly session: Session;
+  /** How long the thread renews the task's locks. May be infinite. */
+  readonly maxMs: number;
+  /** Aborts when the task has returned or thrown. */
+  readonly over: AbortSignal;
+}
+
+const locksAround = new AsyncLocalStorage<TaskLocks>();
+
+/** Holds the lease of each session on which one call of a job's task requests a lock. */
+export class TaskLocks {
+  readonly #task: JobTask;
+  readonly #beganAt: number;
+  readonly #holds = new Map<Session, Promise<void>>();
+
+  private constructor(task: JobTask) {
+    this.#task = task;
+    this.#beganAt = task.session.client.clock.now();
+  }
+
+  static during<Result>(task: JobTask, work: () => Result): Result {
+    return locksAround.run(new TaskLocks(task), work);
+  }
+
+  /** Returns the source of the session for a lock that the caller requests now. */
+  static sourceFor(given: SessionSource): SessionSource {
+    const locks = TaskLocks.#ofCaller();
+    return locks === undefined ? given : locks.#heldSource(given);
+  }
+
+  /**
+   * Keeps the entries of a lock until the returned controller aborts, even if the session is lost
+   * in an outage that its lease survives.
+   */
+  static keep(session: Session, keys: readonly string[]): AbortController | undefined {
+    const locks = TaskLocks.#ofCaller();
+    if (locks === undefined) return undefined;
+    const done = new AbortController();
+    for (const key of keys) void locks.#hold(session, { key }, done.signal);
+    return done;
+  }
+
+  static #ofCaller(): TaskLocks | undefined {
+    const locks = locksAround.getStore();
+    return locks === undefined || locks.#task.over.aborted ? undefined : locks;
+  }
+
+  #heldSource(given: SessionSource): SessionSource {
+    const source = given instanceof SharedSession ? given.forTasks(this.#task.maxMs) : given;
+    return {
+      client: source.client,
+      outlastsLoss: source.outlastsLoss,
+      // Makes the request call `current`, so that the hold exists before the lock does.
+      remainingMs: () => 0,
+      current: async () => {
+        const session = await source.current();
+        // Ends with a loss, or the task's next request would wait behind its own stale entry.
+        if (!this.#holds.has(session))
+          this.#holds.set(session, this.#hold(session, undefined, session.lost));
+        await this.#holds.get(session);
+        return session;
+      },
+    };
+  }
+
+  async #hold(
+    session: Session,
+    entry: { key: string } | undefined,
+    end: AbortSignal,
+  ): Promise<void> {
+    const { session: ofJob, maxMs, over } = this.#task;
+    if (session === ofJob) return;
+    const hold = await session.hold(entry, this.#beganAt + maxMs - ofJob.client.clock.now());
+    whenAborted(new LinkedController(over, end).signal, hold.release);
+  }
+}
