@@ -119,6 +119,19 @@ export const jobBugs: readonly PlantedBug[] = [
     seeds: 100,
   },
   {
+    name: 'job-retry-used-by-a-cut-off-task',
+    edits: [
+      {
+        file: `${jobs}/job-runs.ts`,
+        find: 'void this.#recordStop(run, over.signal)',
+        replace: '{}',
+      },
+    ],
+    effect: 'A graceful shutdown that cuts the task off counts as a crash.',
+    world: 'jobs',
+    seeds: 40,
+  },
+  {
     name: 'job-started-by-a-stopping-replica',
     edits: [
       {

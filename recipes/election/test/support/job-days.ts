@@ -22,6 +22,7 @@ const wrongMs = 40_000;
 const events = [
   'deploy',
   'rolling deploy',
+  'impatient deploy',
   'crash',
   'outage',
   'restart of the store',
@@ -30,7 +31,7 @@ const events = [
   'restore',
 ] as const;
 type Event = (typeof events)[number];
-type Mood = 'mixed' | 'takes long' | 'succeeds' | 'fails slowly' | 'hangs';
+type Mood = 'mixed' | 'takes long' | 'outlasts deploys' | 'succeeds' | 'fails slowly' | 'hangs';
 
 /**
  * Runs a job on two replicas through deploys, crashes, outages, pauses, restores and wrong clocks.
@@ -109,7 +110,8 @@ class Service {
     const [cluster, random, at] = [this.#cluster, this.#random, this.#worker];
     this.#count(event);
     if (event === 'deploy') return this.#deploy(at);
-    if (event === 'rolling deploy') return this.#deployInTurn();
+    if (event === 'rolling deploy') return this.#deployInTurn('takes long');
+    if (event === 'impatient deploy') return this.#deployInTurn('outlasts deploys');
     if (event === 'pause') {
       await this.#asOperator((client) => pauseJob(client, name));
       if (random.oneIn(2)) await this.#deploy(at);
@@ -139,24 +141,28 @@ class Service {
   }
 
   /** Stops a replica as `closeOnSignals` does, and starts its successor. */
-  async #deploy(at: number, beforeMs = this.#random.pick([0, 8_000])): Promise<void> {
+  async #deploy(
+    at: number,
+    beforeMs = this.#random.pick([0, 8_000]),
+    drainMs = 25_000,
+  ): Promise<void> {
     const [cluster, client, host] = [this.#cluster, this.#replicas[at]?.client, this.#hosts[at]];
     assert.ok(client !== undefined && host !== undefined);
     await this.#untilUnblocked();
     host.stoppedAt = cluster.now;
-    if (host.isPresent) announceStop(client, 25_000);
+    if (host.isPresent) announceStop(client, drainMs);
     await cluster.advance(beforeMs);
     await this.#untilUnblocked();
-    await cluster.advanceUntil(client.close({ drainMs: 25_000 }), 2 * intervalMs);
+    await cluster.advanceUntil(client.close({ drainMs }), 2 * intervalMs);
     this.#start(at);
   }
 
   /** Replaces three replicas in a row, each while it works. */
-  async #deployInTurn(): Promise<void> {
-    this.#mood = 'takes long';
+  async #deployInTurn(mood: 'takes long' | 'outlasts deploys'): Promise<void> {
+    this.#mood = mood;
     for (let turn = 0; turn < 3; turn++) {
       await this.#untilCall();
-      await this.#deploy(this.#worker, 500);
+      await this.#deploy(this.#worker, 500, mood === 'takes long' ? 25_000 : 2_000);
     }
     this.#mood = 'mixed';
   }
@@ -193,7 +199,7 @@ class Service {
   /** Kills a replica, and starts its successor. */
   #start(at: number): void {
     const [random, ledger] = [this.#random, this.#ledger];
-    const isRough = this.#mood === 'mixed' || this.#mood === 'takes long';
+    const isRough = this.#mood !== 'succeeds';
     const isWrong = isRough && random.oneIn(4);
     if (isWrong) this.#count('wrong clock');
     const aheadMs = isWrong ? random.below(2 * wrongMs) - wrongMs : 0;
@@ -226,10 +232,11 @@ class Service {
     const ms = {
       mixed: random.below(random.oneIn(4) ? 24_000 : 12_000),
       'takes long': 12_000,
+      'outlasts deploys': 12_000,
       succeeds: 100,
       'fails slowly': intervalMs + 1_000,
     }[mood];
-    const isObedient = mood === 'takes long' || !random.oneIn(3);
+    const isObedient = mood === 'takes long' || (mood !== 'outlasts deploys' && !random.oneIn(3));
     // Earlier versions would lose the job.
     const blocks = mood === 'mixed' && process.version === present && random.oneIn(5);
     if (blocks) await this.#block(process, ms);

@@ -40,8 +40,8 @@ export interface TaskCall {
  *
  * - Each scheduled time has one result, which is true and does not change.
  * - No attempt starts twice. Only a fault repeats work that was done.
- * - A run fails or stays interrupted only after all its retries, and then `onError` is told. A clean
- *   stop before the next scheduled time uses up no retry.
+ * - A run fails or stays interrupted only after all its retries, and then `onError` is told. A graceful
+ *   shutdown before the next scheduled time uses up no retry, even if it cuts the task off.
  * - No task starts beside another whose process can reach the store. The history shows other overlaps.
  * - A process starts no task after its signal.
  */
@@ -92,6 +92,7 @@ export class JobLedger {
 
   /** Checks all times until this one. Returns how often each result has occurred. */
   verify(until: number): Readonly<Record<string, number>> {
+    const free = this.calls.filter((call) => this.#isFreeStop(call) === 'certainly');
     const counts = {
       succeeded: 0,
       failed: 0,
@@ -99,7 +100,8 @@ export class JobLedger {
       missed: 0,
       paused: 0,
       'handed on': 0,
-      'free stops': this.calls.filter((call) => this.#isFreeStop(call) === 'certainly').length,
+      'free stops': free.length,
+      'free stops that cut a task off': free.filter(({ overAt }) => overAt === undefined).length,
       overlaps: this.#checkOverlaps(),
     };
     for (let time = this.calls[0]?.scheduledAt ?? 0; time <= until; time += intervalMs) {
@@ -169,7 +171,7 @@ export class JobLedger {
     assert.ok(this.#wasReported(time) || (mayBeDropped && isNamed), `nobody was told of ${what}`);
   }
 
-  /** Returns whether a clean stop has ended a call in time, so that it must use up no retry. */
+  /** Returns whether a graceful shutdown has ended a call in time, so that it must use up no retry. */
   #isFreeStop({
     host,
     scheduledAt,
@@ -179,11 +181,18 @@ export class JobLedger {
   }: TaskCall): 'certainly' | 'perhaps' | 'no' {
     const { isPresent, stoppedAt = Infinity, aheadMs } = host;
     const isDone = end !== undefined && end.error === undefined;
-    if (this.retries === 0 || !isPresent || isDone || overAt === undefined) return 'no';
-    const leftMs = scheduledAt + intervalMs - (this.#wallAtStart + overAt + aheadMs);
-    if (overAt < stoppedAt - closeMs || leftMs < -closeMs) return 'no';
-    const isClear = overAt >= stoppedAt && leftMs > closeMs;
-    return isClear && !touches(this.faults, beganAt, overAt + 1_000) ? 'certainly' : 'perhaps';
+    if (this.retries === 0 || stoppedAt === Infinity) return 'no';
+    // For a task that was cut off, the time of the signal counts.
+    const at = overAt ?? stoppedAt;
+    if (at < stoppedAt - closeMs) return 'no';
+    const leftMs = (time: number): number =>
+      scheduledAt + intervalMs - (this.#wallAtStart + time + aheadMs);
+    // A fault may hide the end of the task, which then looks as if it was cut off.
+    // Of the earlier versions, only some know free stops.
+    if (!isPresent || touches(this.faults, beganAt, at + 1_000))
+      return leftMs(Math.min(at, stoppedAt)) < -closeMs ? 'no' : 'perhaps';
+    if (isDone || leftMs(at) < -closeMs) return 'no';
+    return at >= stoppedAt && leftMs(at) > closeMs ? 'certainly' : 'perhaps';
   }
 
   /** Returns the number of tasks that still worked when another one started. */
