@@ -1,9 +1,15 @@
 import { formatRequest, type MethodName, type ParamsOf } from '@lockstep/client/protocol';
 import type { LockstepError } from '../errors.ts';
 import type { Ticket } from './once.ts';
+import type { Deadline } from './timeout.ts';
 
 export interface CallOptions {
-  /** Timeout in milliseconds, including retries. Default: the client's `callTimeoutMs`. */
+  /**
+   * Timeout in milliseconds, including retries. Default: the client's `callTimeoutMs`.
+   *
+   * If this process's event loop is blocked for more than a tenth of the timeout, that time does not
+   * count, up to 20 times per call. For a strict limit, pass a `signal`.
+   */
   readonly timeoutMs?: number | undefined;
   /**
    * Cancels the call, which then rejects with the signal's abort reason. A write that has already
@@ -12,15 +18,13 @@ export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-export interface Call {
+export interface Call extends Deadline {
   readonly id: number;
   readonly method: MethodName;
   /** The encoded request, without its request number. */
   readonly frame: string;
   readonly idempotent: boolean;
   readonly numbered: boolean;
-  readonly timeoutMs: number;
-  readonly deadlineAt: number;
   readonly resolve: (result: unknown) => void;
   readonly reject: (reason: unknown) => void;
   attempts: number;
@@ -35,20 +39,22 @@ export interface Call {
 }
 
 type Given = Pick<Call, 'id' | 'method' | 'idempotent' | 'numbered' | 'timeoutMs'> &
-  Pick<Call, 'deadlineAt' | 'resolve' | 'reject'>;
+  Pick<Call, 'resolve' | 'reject'> & { readonly startedAt: number };
 
 export function newCall<Name extends MethodName>(
   given: Given & { readonly method: Name },
   params: ParamsOf<Name>,
 ): Call {
-  const { id, method, idempotent, numbered, timeoutMs, deadlineAt, resolve, reject } = given;
+  const { id, method, idempotent, numbered, timeoutMs, startedAt, resolve, reject } = given;
   return {
     id,
     method,
     idempotent,
     numbered,
     timeoutMs,
-    deadlineAt,
+    deadlineAt: startedAt + timeoutMs,
+    checkedAt: startedAt,
+    blocks: 0,
     resolve,
     reject,
     frame: formatRequest(id, method, params),

@@ -28,6 +28,7 @@ import {
 import { TransientMap } from '../transient-map.ts';
 import { type Call, type CallOptions, frameOf, isTooLarge, newCall } from './call.ts';
 import { Ledger, type Ticket } from './once.ts';
+import { checkDeadline, DeadlineTimers } from './timeout.ts';
 
 export interface RequestSettings {
   readonly callTimeoutMs: number;
@@ -76,6 +77,7 @@ export class Requests {
   readonly #link: RequestLink;
   readonly #clock: Clock;
   readonly #settings: RequestSettings;
+  readonly #timers: DeadlineTimers;
   // By id, oldest first.
   readonly #unnumbered = new TransientMap<number, Call>();
   #waiting = new TransientMap<number, Call>();
@@ -83,8 +85,6 @@ export class Requests {
   readonly #delayed = new TransientMap<number, Call>();
   #nextId = 1;
   #flushing = false;
-  #sweepAt = Infinity;
-  #cancelSweep: () => void = () => {};
   #whenIdle: (() => void) | undefined;
   #ledger: Ledger | undefined;
   #registration: Call | undefined;
@@ -93,6 +93,7 @@ export class Requests {
     this.#link = link;
     this.#clock = clock;
     this.#settings = settings;
+    this.#timers = new DeadlineTimers(clock, () => this.#sweep());
   }
 
   /**
@@ -145,7 +146,7 @@ export class Requests {
           idempotent: !changes,
           numbered: changes && this.#settings.exactlyOnce && isNumbered(method),
           timeoutMs,
-          deadlineAt: this.#clock.now() + timeoutMs,
+          startedAt: this.#clock.now(),
           resolve: (result) => {
             traceEnd(traced, call, link);
             // Results are not validated: the client trusts the member.
@@ -219,7 +220,7 @@ export class Requests {
   }
 
   close(): void {
-    this.#cancelSweep();
+    this.#timers.cancel();
     for (const call of this.#all()) {
       const unknown = this.#mayHaveRun(call);
       this.#reject(
@@ -235,7 +236,7 @@ export class Requests {
     // Take a request number only if no earlier call is waiting for one, to keep the calls in order.
     if (call.numbered && this.#unnumbered.size === 0) call.ticket = this.#ledger?.issue();
     this.#enqueue(call);
-    this.#scheduleSweep(call.deadlineAt);
+    this.#timers.add(call);
     this.#link.start();
     this.#flushSoon();
   }
@@ -279,7 +280,7 @@ export class Requests {
         idempotent: true,
         numbered: false,
         timeoutMs,
-        deadlineAt: this.#clock.now() + timeoutMs,
+        startedAt: this.#clock.now(),
         resolve: (result) => this.#registered(result as ResultOf<'client.register'>),
         reject: (error) => this.#notRegistered(error),
       },
@@ -390,24 +391,12 @@ export class Requests {
     if (frames.length > 0) this.#link.send(frames);
   }
 
-  /** Uses a single timer for all deadlines, set to the earliest one. */
-  #scheduleSweep(at: number): void {
-    if (at >= this.#sweepAt) return;
-    this.#cancelSweep();
-    this.#sweepAt = at;
-    const ms = Math.max(0, Math.ceil(at - this.#clock.now()));
-    this.#cancelSweep = this.#clock.after(ms, () => this.#sweep());
-  }
-
   #sweep(): void {
-    this.#sweepAt = Infinity;
     const now = this.#clock.now();
-    let next = Infinity;
     for (const call of this.#all()) {
-      if (call.deadlineAt <= now) this.#expire(call);
-      else if (call.deadlineAt < next) next = call.deadlineAt;
+      if (checkDeadline(call, now) > 0) this.#timers.add(call);
+      else this.#expire(call);
     }
-    if (next < Infinity) this.#scheduleSweep(next);
   }
 
   #expire(call: Call): void {

@@ -84,6 +84,7 @@ test('a connection is not silent just because the process was suspended', () => 
   machine.opened(0);
   assert.equal(machine.isSilent(1_000), false);
   assert.equal(machine.isSilent(31_000), false);
+  machine.received(31_000);
   for (const now of [32_000, 33_000, 34_000, 35_000]) assert.equal(machine.isSilent(now), false);
   assert.equal(machine.isSilent(36_000), true);
 });

@@ -47,6 +47,8 @@ export interface Attempt {
 /** So a client cannot circle among members that drop it, without a pause. */
 const workedMs = 1_000;
 
+export const checksPerSilence = 5;
+
 /**
  * The state machine of a client's connection, without I/O: selects the next endpoint, the delay
  * before each attempt, and when to close an unresponsive connection. {@link Link} does the I/O.
@@ -67,7 +69,7 @@ export class ConnectionMachine {
   #hasWorked = false;
   #openedAt: number | undefined;
   #receivedAt = 0;
-  #checkedAt = 0;
+  #silentChecks = 0;
   #leaderlessBeats = 0;
   readonly #lastFailures = new Map<string, ConnectionFailure>();
 
@@ -106,8 +108,7 @@ export class ConnectionMachine {
 
   opened(now: number): void {
     this.#openedAt = now;
-    this.#receivedAt = now;
-    this.#checkedAt = now;
+    this.received(now);
     this.#leaderlessBeats = 0;
     this.#lastFailures.delete(this.endpoint ?? '');
   }
@@ -123,6 +124,7 @@ export class ConnectionMachine {
 
   received(now: number): void {
     this.#receivedAt = now;
+    this.#silentChecks = 0;
   }
 
   /** Returns true if the client should switch to another endpoint, because this member has no leader. */
@@ -132,14 +134,14 @@ export class ConnectionMachine {
   }
 
   /**
-   * Returns true if no data has arrived for `silenceMs`. Must be called several times per `silenceMs`: after a longer
-   * interval, this process itself was suspended and may have unread data, so the measurement starts again.
+   * Returns true if no data has arrived for `silenceMs`. Must be called {@link checksPerSilence} times per `silenceMs`.
+   * Elapsed time alone proves nothing: a process that was blocked runs its timers before it reads its sockets.
    */
   isSilent(now: number): boolean {
-    const wasSuspended = now - this.#checkedAt >= this.#settings.silenceMs;
-    this.#checkedAt = now;
-    if (wasSuspended) this.#receivedAt = now;
-    return now - this.#receivedAt >= this.#settings.silenceMs;
+    this.#silentChecks++;
+    return (
+      this.#silentChecks >= checksPerSilence && now - this.#receivedAt >= this.#settings.silenceMs
+    );
   }
 
   /** Sets the endpoints from the member list, which are tried after the configured ones. */

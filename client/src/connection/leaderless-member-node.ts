@@ -1,4 +1,5 @@
 import type { HeartbeatParams } from '@lockstep/client/protocol';
+import { startTimeout } from '../calls/timeout.ts';
 import type { Clock } from '../clock.ts';
 import type { ConnectionMachine } from './connection.ts';
 import { endpointsAfter, leavingFrozenMembers } from './frozen-member-node.ts';
@@ -102,7 +103,7 @@ function findLeader(
   const probes: Transport[] = [];
   const cancel = (): void => {
     pending.clear();
-    cancelTimeout();
+    timeout.cancel();
     for (const transport of probes.splice(0)) transport.close(true);
   };
   const finish = (endpoint?: string): void => {
@@ -115,7 +116,7 @@ function findLeader(
     if (other.hasLeader && clusterIds.includes(greeting.clusterId)) finish(endpoint);
     else if (pending.size === 0) finish();
   };
-  const cancelTimeout = clock.after(timeoutMs, finish);
+  const timeout = startTimeout(clock, timeoutMs, finish);
   if (pending.size === 0) finish();
   for (const endpoint of [...pending]) {
     const handler: TransportHandler = {

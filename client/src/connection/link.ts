@@ -1,9 +1,10 @@
 import { avoidingUnhealthyMembers, lookUpDomain, platform } from '#platform';
 import { messageOf } from '../base/message-of.ts';
 import type { Call } from '../calls/call.ts';
+import { startTimeout } from '../calls/timeout.ts';
 import { type Clock, onAbort, pause } from '../clock.ts';
 import { ClosedError } from '../errors.ts';
-import type { ConnectionMachine, ConnectionSettings } from './connection.ts';
+import { type ConnectionMachine, type ConnectionSettings, checksPerSilence } from './connection.ts';
 import {
   broken,
   type ClientTls,
@@ -137,7 +138,7 @@ export class Link {
         resolve(end);
       };
       const settle = (): void => {
-        cancelTimeout();
+        timeout.cancel();
         forget();
       };
       const handler: TransportHandler = {
@@ -162,7 +163,7 @@ export class Link {
       };
       const transport = dial(url, handler, tls);
       const giveUp = (): void => fail(broken('the connection attempt timed out'));
-      const cancelTimeout = this.#clock.after(this.#options.connectTimeoutMs, giveUp);
+      const timeout = startTimeout(this.#clock, this.#options.connectTimeoutMs, giveUp);
       const forget = onAbort(signal, giveUp);
     });
   }
@@ -176,7 +177,7 @@ export class Link {
 
   #checkSilence(): void {
     const { silenceMs } = this.#options.settings;
-    this.#stopSilenceCheck = this.#clock.after(silenceMs / 5, () => {
+    this.#stopSilenceCheck = this.#clock.after(silenceMs / checksPerSilence, () => {
       if (this.#machine.isSilent(this.#clock.now()))
         this.drop(`no data received for ${silenceMs} ms`);
       else this.#checkSilence();

@@ -1,5 +1,6 @@
 import { isObject } from '../base/is-object.ts';
 import { messageOf } from '../base/message-of.ts';
+import { startTimeout } from '../calls/timeout.ts';
 import type { Clock } from '../clock.ts';
 import { invalid } from '../errors.ts';
 
@@ -19,7 +20,7 @@ export function currentValue<Value extends object>(
       reject(invalid(`the ${name} callback ${why}`));
     };
     const ms = limit.connectTimeoutMs;
-    const cancel = limit.clock.after(ms, () => fail(`took longer than ${ms} ms`));
+    const { cancel } = startTimeout(limit.clock, ms, () => fail(`took longer than ${ms} ms`));
     const call = async (): Promise<Value> => option();
     call().then(
       (value) => {

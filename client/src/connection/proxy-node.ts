@@ -2,6 +2,8 @@
 import type { RequestOptions } from 'node:http';
 import { BlockList, isIP, type Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
+import { startTimeout } from '../calls/timeout.ts';
+import { systemClock } from '../clock.ts';
 
 type Connect = NonNullable<RequestOptions['createConnection']>;
 
@@ -123,13 +125,13 @@ async function openTunnel(proxy: URL | Error, target: string): Promise<Socket> {
       ...(proxy.username === '' ? {} : { 'proxy-authorization': authorization }),
     },
     agent: false,
-    timeout: proxyTimeoutMs,
   });
-  asked.on('timeout', () => asked.destroy(new Error('timeout')));
+  const giveUp = (): void => void asked.destroy(new Error('timeout'));
+  const timeout = startTimeout(systemClock, proxyTimeoutMs, giveUp);
   asked.end();
-  return new Promise((resolve, reject) => {
+  return new Promise<Socket>((resolve, reject) => {
     asked.on('connect', ({ statusCode = 0 }, socket) => {
-      if (statusCode >= 200 && statusCode < 300) resolve(socket.setTimeout(0));
+      if (statusCode >= 200 && statusCode < 300) resolve(socket);
       else {
         socket.destroy();
         reject(new Error(`the proxy ${proxy.host} returned HTTP ${statusCode}`));
@@ -138,7 +140,7 @@ async function openTunnel(proxy: URL | Error, target: string): Promise<Socket> {
     asked.on('error', ({ code, message }: NodeJS.ErrnoException) => {
       reject(new Error(`cannot reach the proxy ${proxy.host}: ${code ?? message}`));
     });
-  });
+  }).finally(timeout.cancel);
 }
 
 function proxyUrl(text: string, name: string): URL | Error {

@@ -1,6 +1,8 @@
 /** Finds the endpoints of a cluster in the DNS, in the same SRV records as the clients of etcd. */
 import dns, { type SrvRecord } from 'node:dns';
 import { Resolver } from 'node:dns/promises';
+import { startTimeout } from '../calls/timeout.ts';
+import { systemClock } from '../clock.ts';
 import { invalid } from '../errors.ts';
 import type { ConnectionMachine } from './connection.ts';
 import type { ClientTls } from './transport.ts';
@@ -42,7 +44,7 @@ async function findEndpoints(
   // `dns.getServers`, but not a named import of it.
   const servers = dns.getServers();
   if (servers.join() !== resolver.getServers().join()) resolver.setServers(servers);
-  const timer = setTimeout(() => resolver.cancel(), timeoutMs);
+  const timeout = startTimeout(systemClock, timeoutMs, () => resolver.cancel());
   const [secure, plain] = [recordOf('_etcd-client-ssl'), recordOf('_etcd-client')];
   try {
     const [withTls, without] = await Promise.all([
@@ -52,7 +54,7 @@ async function findEndpoints(
     if (withTls.length > 0) return withTls.map((address) => `https://${address}`);
     if (without.length > 0) return without;
   } finally {
-    clearTimeout(timer);
+    timeout.cancel();
   }
   const records = isTls ? secure : `${plain} or ${secure}`;
   throw new Error(

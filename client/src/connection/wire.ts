@@ -196,7 +196,8 @@ export class Wire {
   }
 
   get connectTimeoutMs(): number {
-    return this.options.connectTimeoutMs ?? 2_000;
+    // Browsers do not validate options, so this can be a numeric string.
+    return Number(this.options.connectTimeoutMs ?? 2_000);
   }
 
   /** Returns the current value of the option `tls`. @throws InvalidError if its function fails. */
