@@ -8,6 +8,18 @@ import { run } from '../../support/installed-package.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const entries = ['client', 'locks', 'election', 'redis'].map((name) => `lockstep/${name}`);
+/** Errors that a correct service has to handle, whether or not a guide names them. */
+const handledErrors = [
+  'ConflictError',
+  'DeadlineError',
+  'KeyExistsError',
+  'LeaseLostError',
+  'LockstepError',
+  'MissedRunError',
+  'OverdueRunError',
+  'StaleTokenError',
+  'UnavailableError',
+];
 
 /** Returns the names of `lockstep`, or fails if one is not the same object as in its entry. */
 async function namesBy(load, flags) {
@@ -25,7 +37,7 @@ for (const [how, load, flags] of [
   ['require', 'require', []],
   ['require without ECMAScript modules', 'require', ['--no-experimental-require-module']],
 ]) {
-  test(`with ${how}, lockstep has the names that the guides use, as its entries have them`, async () => {
+  test(`with ${how}, lockstep has the names that the guides use and the common errors, as its entries have them`, async () => {
     const { names, others, all, version } = await namesBy(load, flags);
     const guide = join(root, 'docs/guide');
     const text = [...readdirSync(guide), '../concepts.md']
@@ -37,7 +49,10 @@ for (const [how, load, flags] of [
     const classes = [...text.matchAll(/`(?:new )?([A-Z]\w+)[`(]/g)]
       .map(([, name]) => name)
       .filter((name) => all.includes(name));
-    assert.deepEqual(names.toSorted(), [...new Set([...imported, ...classes])].sort());
+    assert.deepEqual(
+      names.toSorted(),
+      [...new Set([...imported, ...classes, ...handledErrors])].sort(),
+    );
     assert.deepEqual(others, []);
     assert.match(version, /^\d+\.\d+\.\d+/);
   });
