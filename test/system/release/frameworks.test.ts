@@ -168,6 +168,27 @@ async function assertBlockedTaskKeepsJob(t: TestContext, launch: Launch): Promis
   assert.equal(first.program.stderr, '');
 }
 
+const next = 'node_modules/next/dist/bin/next';
+
+async function buildNext(settings: object): Promise<void> {
+  const config = nextRecipe['next.config.mjs'].replace('{', `{ ...${JSON.stringify(settings)},`);
+  write(project, { 'next.config.mjs': config });
+  await run(node, [next, 'build'], { cwd: project, env: { ...process.env, ...noTelemetry } });
+}
+
+function testNext(args: readonly string[]): void {
+  const [command] = commandsOf(`${guide}: Next.js`);
+  const [, name = '', value = ''] = /^(\w+)=(\w+) next start$/.exec(command) ?? assert.fail();
+  const launch = { args, variables: { [name]: value, HOSTNAME: '127.0.0.1' } };
+
+  test('SIGTERM lets open requests finish, and hands the job over', async (t) => {
+    await assertGracefulShutdown(t, launch);
+  });
+
+  test('a task that blocks the event loop keeps its job', (t) =>
+    assertBlockedTaskKeepsJob(t, launch));
+}
+
 describe('the recipes for frameworks', { skip: noNode(24), timeout: 600_000 }, () => {
   before(async () => {
     node = await installNode(24);
@@ -179,23 +200,21 @@ describe('the recipes for frameworks', { skip: noNode(24), timeout: 600_000 }, (
   });
 
   describe('Next.js', () => {
-    const next = 'node_modules/next/dist/bin/next';
-    const [command] = commandsOf(`${guide}: Next.js`);
-    const [, name = '', value = ''] = /^(\w+)=(\w+) next start$/.exec(command) ?? assert.fail();
-    const launch = {
-      args: [next, 'start', '--hostname', '127.0.0.1'],
-      variables: { [name]: value },
-    };
-    before(() =>
-      run(node, [next, 'build'], { cwd: project, env: { ...process.env, ...noTelemetry } }),
-    );
+    before(() => buildNext({}));
+    testNext([next, 'start', '--hostname', '127.0.0.1']);
+  });
 
-    test('SIGTERM lets open requests finish, and hands the job over', async (t) => {
-      await assertGracefulShutdown(t, launch);
+  describe('Next.js, standalone', () => {
+    // Outside the project, so that the server can load only the files that the build has traced.
+    const deployed = diskDirectory();
+    before(async () => {
+      await buildNext({ output: 'standalone' });
+      cpSync(join(project, '.next/standalone'), deployed, {
+        recursive: true,
+        verbatimSymlinks: true,
+      });
     });
-
-    test('a task that blocks the event loop keeps its job', (t) =>
-      assertBlockedTaskKeepsJob(t, launch));
+    testNext([join(deployed, 'server.js')]);
   });
 
   describe('NestJS', () => {
