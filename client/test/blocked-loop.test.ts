@@ -1,7 +1,6 @@
 /** After its event loop was blocked, a client runs its overdue timers before it reads its sockets. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import {
   AmbiguousError,
   type ClientOptions,
@@ -10,6 +9,7 @@ import {
   Session,
 } from '@lockstep/client';
 import { connect, startMember, startPair } from '../../test/support/clients.ts';
+import { turn } from '../../test/support/turn.ts';
 import { FakeClock } from './support/fake-clock.ts';
 
 async function start(t: TestContext, options: ClientOptions = {}) {
@@ -28,7 +28,7 @@ function block(clock: FakeClock, ms: number): void {
 /** Returns a function that tells how the promise has settled so far. */
 function outcomeOf(promise: Promise<unknown>): () => Promise<unknown> {
   const settled = promise.catch((error) => error);
-  return () => Promise.race([settled, nextTurn('pending')]);
+  return () => Promise.race([settled, turn().then(() => 'pending')]);
 }
 
 const neverSilent = { connection: { silenceMs: 3_600_000 } };
@@ -76,7 +76,7 @@ test('a call gets no extra time for a block that preceded it', async (t) => {
   member.hold();
   clock.block(60_000);
   const outcome = outcomeOf(client.get('a'));
-  await nextTurn();
+  await turn();
   clock.advance(4_999);
   assert.equal(await outcome(), 'pending');
   clock.advance(1);
@@ -87,7 +87,7 @@ test('a call times out on schedule when the event loop is merely busy', async (t
   const { member, clock, client } = await start(t, neverSilent);
   member.hold();
   const outcome = outcomeOf(client.get('a'));
-  await nextTurn();
+  await turn();
   for (let left = 25; left > 0; left--) block(clock, 200);
   assert.ok((await outcome()) instanceof DeadlineError);
 });
@@ -96,7 +96,7 @@ test('a call times out when the event loop is blocked again and again', async (t
   const { member, clock, client } = await start(t, neverSilent);
   member.hold();
   const outcome = outcomeOf(client.get('a'));
-  await nextTurn();
+  await turn();
   for (let left = 20; left > 0; left--) block(clock, 8_000);
   assert.equal(await outcome(), 'pending');
   block(clock, 8_000);
@@ -109,7 +109,7 @@ test('a connection attempt survives a block', async (t) => {
   const clock = new FakeClock();
   const client = connect(t, member, { clock });
   const put = client.put('a', '1');
-  while (member.connections === 0) await nextTurn();
+  while (member.connections === 0) await turn();
   member.greets = true;
   member.heartbeat();
   block(clock, 8_000);
@@ -121,7 +121,7 @@ test('an auth callback is not blamed for a block', async (t) => {
   const member = await startMember(t);
   const clock = new FakeClock();
   const auth = t.mock.fn(async () => {
-    await nextTurn();
+    await turn();
     if (auth.mock.callCount() === 1) block(clock, 3_000);
     return { name: 'ada', password: 'secret' };
   });
@@ -137,7 +137,7 @@ test('a new client still finds the member with a leader after a block', async (t
   const clock = new FakeClock();
   const client = connect(t, [partitioned, healthy], { clock });
   const get = client.get('a');
-  while (healthy.connections === 0) await nextTurn();
+  while (healthy.connections === 0) await turn();
   healthy.greets = true;
   healthy.heartbeat();
   block(clock, 8_000);
@@ -168,7 +168,7 @@ test('a block during a keep-alive neither switches members nor extends the lease
   clock.advance(3_000);
   await asked;
   block(clock, 4_999);
-  await nextTurn();
+  await turn();
   assert.deepEqual([client.isConnected, client.endpoint], [true, one.address]);
   assert.equal(session.remainingMs(), 1);
   clock.advance(1);
