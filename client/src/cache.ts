@@ -1,4 +1,5 @@
 import type { CallOptions } from './calls/call.ts';
+import { startTimeout } from './calls/timeout.ts';
 import type { Client } from './client.ts';
 import type { Clock } from './clock.ts';
 import { describeFailures, type Failures, unavailable } from './connection/failures.ts';
@@ -451,7 +452,7 @@ export function startCache<Shaped>(
     describe: () => describeFailures(wire.failures()),
   });
   const opened = new Promise<LiveCache<Shaped>>((resolve, reject) => {
-    const cancel = wire.clock.after(timeoutMs, () =>
+    const { cancel } = startTimeout(wire.clock, timeoutMs, () =>
       giveUp(unavailable(`could not load the range within ${timeoutMs} ms`, wire.failures())),
     );
     giveUp = (reason) => {

@@ -6,6 +6,7 @@ import {
 } from '#platform';
 import { isObject } from './base/is-object.ts';
 import type { CallOptions } from './calls/call.ts';
+import { startTimeout } from './calls/timeout.ts';
 import * as changes from './changes.ts';
 import { type Clock, onAbort } from './clock.ts';
 import type { ConnectionStatus } from './connection/connection-status.ts';
@@ -139,7 +140,7 @@ export class Client implements AsyncDisposable {
         settle();
         reject(signal?.reason);
       });
-      const cancel = this.#wire.clock.after(timeoutMs, () => {
+      const { cancel } = startTimeout(this.#wire.clock, timeoutMs, () => {
         settle();
         reject(unavailable(`no member responded within ${timeoutMs} ms`, this.#wire.failures()));
       });

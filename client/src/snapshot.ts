@@ -3,6 +3,7 @@ import { httpGet } from '#platform';
 import { isObject } from './base/is-object.ts';
 import { messageOf } from './base/message-of.ts';
 import type { CallOptions } from './calls/call.ts';
+import { startTimeout } from './calls/timeout.ts';
 import { type Clock, onAbort } from './clock.ts';
 import type { ClientAuth } from './connection/login.ts';
 import type { HttpResponse } from './connection/transport.ts';
@@ -46,7 +47,7 @@ export async function fetchSnapshot(
   if (confirms) url.searchParams.set('confirms', 'true');
   const giveUp = new AbortController();
   const forget = onAbort(signal, () => giveUp.abort());
-  const cancel = clock.after(timeoutMs, () => giveUp.abort());
+  const { cancel } = startTimeout(clock, timeoutMs, () => giveUp.abort());
   try {
     const authorization = auth === undefined ? undefined : authorizationOf(auth);
     const answer = await httpGet(url.href, { authorization, tls, signal: giveUp.signal });
@@ -85,7 +86,7 @@ async function* pieces(
   { clock, giveUp, signal, forget }: Reading,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   let bytes = 0;
-  const wait = (): (() => void) => clock.after(silenceMsMax, () => giveUp.abort());
+  const wait = (): (() => void) => startTimeout(clock, silenceMsMax, () => giveUp.abort()).cancel;
   let cancel = wait();
   try {
     for await (const piece of body) {

@@ -4,9 +4,12 @@ import { type TestContext, test } from 'node:test';
 import {
   AmbiguousError,
   type ClientOptions,
+  Counter,
   DeadlineError,
   LeaseLostError,
+  LiveCache,
   Session,
+  stm,
 } from '@lockstep/client';
 import { connect, startMember, startPair } from '../../test/support/clients.ts';
 import { turn } from '../../test/support/turn.ts';
@@ -173,4 +176,44 @@ test('a block during a keep-alive neither switches members nor extends the lease
   assert.equal(session.remainingMs(), 1);
   clock.advance(1);
   assert.ok(session.lost.reason instanceof LeaseLostError);
+});
+
+test('ready() and LiveCache.open() survive a block', async (t) => {
+  const clock = new FakeClock();
+  const client = connect(t, await startMember(t), { clock });
+  const opening = Promise.all([client.ready(), LiveCache.open(client, { prefix: '' })]);
+  block(clock, 8_000);
+  await opening;
+});
+
+test('a transaction survives a block', async (t) => {
+  const { clock, client } = await start(t);
+  const copied = stm(client, async (tx) => tx.put('copy', `${await tx.get('warm')}!`));
+  block(clock, 8_000);
+  await copied;
+  assert.equal((await client.get('copy'))?.value, '!');
+});
+
+test('a counter retries after a conflict although its first attempt was blocked', async (t) => {
+  const { clock, client } = await start(t);
+  const counter = new Counter(client, 'n');
+  await counter.add();
+  await new Counter(client, 'n').add();
+  const sum = counter.add();
+  block(clock, 8_000);
+  assert.equal(await sum, 3);
+});
+
+test('Session.open() fails if its lease expired during a block', async (t) => {
+  const { member, clock, client } = await start(t);
+  const opening = Session.open(client, { ttl: 5 });
+  block(clock, 8_000);
+  const releaseGrant = member.hold();
+  const { params } = await member.next('lease.grant');
+  releaseGrant();
+  const releaseKeepAlive = member.hold();
+  await member.next('lease.keepAlive');
+  member.store.expire(params.id);
+  releaseKeepAlive();
+  await assert.rejects(opening, LeaseLostError);
 });

@@ -90,14 +90,14 @@ export interface Timeout {
 }
 
 /** Like `clock.after`, but does not count the time during which the event loop is blocked. */
-export function startTimeout(clock: Clock, timeoutMs: number, onTimeout: () => void): Timeout {
+export function startTimeout(clock: Clock, timeoutMs: number, onTimeout?: () => void): Timeout {
   const now = clock.now();
   const deadline = { timeoutMs, deadlineAt: now + timeoutMs, checkedAt: now, blocks: 0 };
   const remainingMs = (): number => checkDeadline(deadline, clock.now());
   const timers = new DeadlineTimers(clock, () => {
     if (remainingMs() > 0) return timers.add(deadline);
     timers.cancel();
-    onTimeout();
+    onTimeout?.();
   });
   timers.add(deadline);
   return { remainingMs, cancel: () => timers.cancel() };

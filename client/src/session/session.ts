@@ -235,7 +235,9 @@ export class Session implements AsyncDisposable {
       // The grant may have waited for a connection, which must not use up a short lease.
       if (clock.now() - sent.now > ttlMs / 4) {
         sent = momentOf(clock);
-        await requests.call('lease.keepAlive', { id: leaseId }, call);
+        const renewed = await requests.call('lease.keepAlive', { id: leaseId }, call);
+        if (renewed.ttl <= 0)
+          throw new LeaseLostError('the lease expired before the session was open');
       }
       const lifetime = new Lifetime(clock, ttlMs - marginMs, sent);
       const lease = { leaseId, ttlMs, lifetime };

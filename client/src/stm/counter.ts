@@ -1,5 +1,6 @@
 import { bytesFromText } from '@lockstep/client/protocol';
 import type { CallOptions } from '../calls/call.ts';
+import { startTimeout } from '../calls/timeout.ts';
 import type { Client } from '../client.ts';
 import type { Codec } from '../codec.ts';
 import { wireOf } from '../connection/wire.ts';
@@ -69,36 +70,39 @@ export class Counter {
     }
     const { clock, callTimeoutMs } = wireOf(this.#space.client);
     const { timeoutMs = callTimeoutMs } = options;
-    const endsAt = clock.now() + timeoutMs;
-    let call: CallOptions = { ...options, timeoutMs };
-    let seen = this.#seen ?? (await this.#look(call));
-    // The cached value may be old: read it again before refusing.
-    if (!Number.isSafeInteger(seen.value + amount)) seen = await this.#look(call);
-    for (;;) {
-      const sum = this.#sum(seen.value, amount);
-      const sentAt = clock.now();
-      const reply = await this.#space.client
-        .txn()
-        .if(compare.modRevision(this.name, '=', seen.modRevision))
-        .do(this.#space.op.put(this.name, sum))
-        .else(this.#space.op.get(this.name))
-        .commit(call);
-      if (reply.succeeded) {
-        this.#seen = { value: sum, modRevision: reply.results[0].revision };
-        return sum;
+    const timeout = startTimeout(clock, timeoutMs);
+    try {
+      let call: CallOptions = { ...options, timeoutMs };
+      let seen = this.#seen ?? (await this.#look(call));
+      // The cached value may be old: read it again before refusing.
+      if (!Number.isSafeInteger(seen.value + amount)) seen = await this.#look(call);
+      for (;;) {
+        const sum = this.#sum(seen.value, amount);
+        const leftBefore = timeout.remainingMs();
+        const reply = await this.#space.client
+          .txn()
+          .if(compare.modRevision(this.name, '=', seen.modRevision))
+          .do(this.#space.op.put(this.name, sum))
+          .else(this.#space.op.get(this.name))
+          .commit(call);
+        if (reply.succeeded) {
+          this.#seen = { value: sum, modRevision: reply.results[0].revision };
+          return sum;
+        }
+        // Another client's call succeeded, so the counter makes progress: retry without a delay.
+        seen = seenIn(reply.results[0].entry);
+        const left = timeout.remainingMs();
+        // Report now that nothing was added, instead of an unknown outcome after the deadline.
+        if (left <= leftBefore - left) {
+          throw new ConflictError(
+            `could not add to ${JSON.stringify(this.name)} within ${timeoutMs} ms: other clients kept updating it first`,
+            seen.modRevision,
+          );
+        }
+        call = { ...options, timeoutMs: left };
       }
-      // Another client's call succeeded, so the counter makes progress: retry without a delay.
-      seen = seenIn(reply.results[0].entry);
-      const now = clock.now();
-      const left = endsAt - now;
-      // Report now that nothing was added, instead of an unknown outcome after the deadline.
-      if (left <= now - sentAt) {
-        throw new ConflictError(
-          `could not add to ${JSON.stringify(this.name)} within ${timeoutMs} ms: other clients kept updating it first`,
-          seen.modRevision,
-        );
-      }
-      call = { ...options, timeoutMs: left };
+    } finally {
+      timeout.cancel();
     }
   }
 

@@ -1,6 +1,7 @@
 import { limits } from '@lockstep/client/protocol';
 import { backoffMs } from '../base/time-spans.ts';
 import type { CallOptions } from '../calls/call.ts';
+import { startTimeout, type Timeout } from '../calls/timeout.ts';
 import type { Client } from '../client.ts';
 import type { Clock } from '../clock.ts';
 import { text } from '../codec.ts';
@@ -83,8 +84,9 @@ class Runs<Value> {
   readonly #signal: AbortSignal | undefined;
   readonly #timeoutMs: number;
   readonly #retries: number;
-  readonly #endsAt: number;
+  readonly #timeout: Timeout;
   readonly #describe: () => string;
+  #onTimeout: (() => void) | undefined;
   #count = 0;
   /** Duration of the last commit that failed because of a conflict. */
   #commitMs = 0;
@@ -101,18 +103,22 @@ class Runs<Value> {
     this.#retries = retries;
     this.#signal = options.signal;
     this.#timeoutMs = timeoutMs;
-    this.#endsAt = wire.clock.now() + timeoutMs;
+    this.#timeout = startTimeout(wire.clock, timeoutMs, () => this.#onTimeout?.());
   }
 
   async run<Result>(change: (t: Transaction<Value>) => Promise<Result> | Result): Promise<Result> {
-    for (;;) {
-      this.#signal?.throwIfAborted();
-      if (this.#isLate || this.#count > this.#retries) throw this.#timeoutError();
-      this.#count++;
-      const attempt = new Attempt(this.#space, this.#call());
-      const ended = await this.#attempt(attempt, change);
-      if (ended !== undefined && (await this.#commit(attempt))) return ended.result;
-      await this.#pause();
+    try {
+      for (;;) {
+        this.#signal?.throwIfAborted();
+        if (this.#isLate || this.#count > this.#retries) throw this.#timeoutError();
+        this.#count++;
+        const attempt = new Attempt(this.#space, this.#call());
+        const ended = await this.#attempt(attempt, change);
+        if (ended !== undefined && (await this.#commit(attempt))) return ended.result;
+        await this.#pause();
+      }
+    } finally {
+      this.#timeout.cancel();
     }
   }
 
@@ -122,7 +128,7 @@ class Runs<Value> {
   }
 
   get #leftMs(): number {
-    return this.#endsAt - this.#clock.now();
+    return this.#timeout.remainingMs();
   }
 
   #call(): CallOptions {
@@ -172,7 +178,7 @@ class Runs<Value> {
       );
     }
     if (this.#isLate) throw this.#timeoutError();
-    const sentAt = this.#clock.now();
+    const leftMsBefore = this.#leftMs;
     const asked = dependencies.slice(0, lookupsMax);
     const reply = await this.#space.client.txn(
       {
@@ -183,7 +189,7 @@ class Runs<Value> {
       this.#call(),
     );
     if (reply.succeeded) return true;
-    this.#commitMs = this.#clock.now() - sentAt;
+    this.#commitMs = leftMsBefore - this.#leftMs;
     this.#conflict = conflict(asked, reply.results, reply.header.revision);
     return false;
   }
@@ -218,18 +224,15 @@ class Runs<Value> {
   #bounded<Result>(work: Promise<Result>): Promise<Result> {
     const signal = this.#signal;
     return new Promise((resolve, reject) => {
-      const settle = (): void => {
-        cancel();
-        signal?.removeEventListener('abort', abort);
-      };
+      const settle = (): void => signal?.removeEventListener('abort', abort);
       const abort = (): void => {
         settle();
         reject(signal?.reason);
       };
-      const cancel = this.#clock.after(Math.max(0, this.#leftMs), () => {
+      this.#onTimeout = () => {
         settle();
         reject(this.#timeoutError());
-      });
+      };
       if (signal?.aborted === true) abort();
       else signal?.addEventListener('abort', abort, { once: true });
       work.then(resolve, reject).finally(settle);

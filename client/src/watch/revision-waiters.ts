@@ -1,3 +1,4 @@
+import { startTimeout } from '../calls/timeout.ts';
 import type { Clock } from '../clock.ts';
 import { DeadlineError } from '../errors.ts';
 import type { Watch } from './watch.ts';
@@ -52,7 +53,9 @@ export class RevisionWaiters {
         },
       };
       const abort = (): void => waiter.reject(signal?.reason);
-      const cancel = this.#clock.after(timeoutMs, () => waiter.reject(new DeadlineError(late())));
+      const { cancel } = startTimeout(this.#clock, timeoutMs, () =>
+        waiter.reject(new DeadlineError(late())),
+      );
       signal?.addEventListener('abort', abort, { once: true });
       this.#waiters.add(waiter);
     });
