@@ -20,5 +20,7 @@ for (const entry of entries) {
 
 const front = await readFile(join(root, 'packaging/front-door.ts'), 'utf8');
 const index = join(root, 'dist/index');
-for (const extension of ['js', 'd.ts', 'd.cts']) await writeFile(`${index}.${extension}`, front);
-await writeFile(`${index}.cjs`, (await transform(front, { format: 'cjs', platform: 'node' })).code);
+for (const extension of ['d.ts', 'd.cts']) await writeFile(`${index}.${extension}`, front);
+await writeFile(`${index}.js`, (await transform(front, { loader: 'ts' })).code);
+const commonJs = await transform(front, { loader: 'ts', format: 'cjs', platform: 'node' });
+await writeFile(`${index}.cjs`, commonJs.code);

@@ -1,9 +1,10 @@
-// What `import ... from 'lockstep'` gives: the names that the guides use, and the errors that a service handles when
-// it calls them. All others are in the entries, such as `lockstep/client`.
-// The build copies this file, so it must also be valid JavaScript.
+// What `import ... from 'lockstep'` gives: the names that the guides use, the errors that a service handles when it
+// calls them, and the types of its client options and callback arguments. All others are in the entries, such as
+// `lockstep/client`. The build also uses this file as the type declarations.
 export {
   AmbiguousError,
   Client,
+  type ClientOptions,
   ClosedError,
   ConflictError,
   Counter,
@@ -22,13 +23,22 @@ export {
   op,
   Space,
   stm,
+  type Transaction,
   UnavailableError,
   WatchCompactedError,
 } from '@lockstep/client';
-export { Election, MissedRunError, OverdueRunError, PeriodicJob } from '@lockstep/election';
+export {
+  Election,
+  type JobContext,
+  MissedRunError,
+  OverdueRunError,
+  PeriodicJob,
+  type Term,
+} from '@lockstep/election';
 export {
   acquireAll,
   DeadlockError,
+  type Lock,
   LockLostError,
   Mutex,
   ReentryError,

@@ -88,6 +88,7 @@ it('runs a job under a lock and recognises errors', async () => {
 
 /** Uses each library, and has one error that only real types reveal. */
 const typed = `
+import type { ClientOptions, JobContext, Lock, Term, Transaction } from 'lockstep';
 import { Client, Session } from 'lockstep/client';
 import { Election } from 'lockstep/election';
 import { Mutex } from 'lockstep/locks';
@@ -102,6 +103,7 @@ export async function main(client: Client): Promise<number> {
   new Election(client, 'leader');
   return new Mutex(session, 'nightly').run(async (lock) => lock.token);
 }
+export type Named = [ClientOptions['tls'], JobContext['attempt'], Lock['token'], Term['token'], Transaction<string>['get']];
 export const values = [Group, startMember, createTestCluster, TableError];
 `;
 
