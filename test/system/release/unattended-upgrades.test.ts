@@ -17,6 +17,11 @@ const packages: readonly Package[] = [
   ]),
   { name: 'shop', version: '1:2.0~rc1+b1', depends: 'lib (>= 1.1)' },
   { name: 'shop', version: '3.0', postinst: 'test -e /etc/repaired' },
+  ...['4.0', '4.0.1', '4.1'].map((version) => ({
+    name: 'shop',
+    version,
+    files: { 'etc/shop.conf': `${version.slice(0, 3)}\n`, 'DEBIAN/conffiles': '/etc/shop.conf\n' },
+  })),
 ];
 
 describe('unattended-upgrades', { skip: whyNoContainers() }, () => {

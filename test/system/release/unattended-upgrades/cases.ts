@@ -65,6 +65,24 @@ export const cases: Readonly<Record<string, (host: AptHost) => Promise<void>>> =
     assert.deepEqual(await host.update(), { listed: [shop], installed: ['lib=1.2', shop] });
   },
 
+  async 'a conffile prompt holds back only its own package, with or without minimal steps'(host) {
+    host.run(`dpkg -i ${testFiles}shop=4.0; echo edited >/etc/shop.conf`);
+    for (const [lib, isMinimal] of [
+      ['lib=1.1', true],
+      ['lib=1.2', false],
+    ] as const) {
+      host.run(
+        `echo 'Unattended-Upgrade::MinimalSteps "${isMinimal}";' >/etc/apt/apt.conf.d/99steps`,
+      );
+      host.publish('security', 'shop=4.1', lib);
+      assert.match((await host.pending()).heldBack ?? '', /holding back shop; upgrade manually/);
+      assert.deepEqual(await host.update(), { listed: [lib], installed: [lib, 'shop=4.0'] });
+    }
+    // An edited conffile is no obstacle as long as the update leaves it alone.
+    host.publish('security', 'shop=4.0.1');
+    assert.deepEqual((await host.update()).installed, ['lib=1.2', 'shop=4.0.1']);
+  },
+
   async 'a package from a failed installation counts as installed only after its repair'(host) {
     host.publish('security', 'shop=3.0', 'lib=1.1');
     host.run(`dpkg -i ${testFiles}lib=1.1`);
@@ -76,5 +94,14 @@ export const cases: Readonly<Record<string, (host: AptHost) => Promise<void>>> =
     assert.deepEqual(await installed(), batch);
     host.run(`dpkg -i ${testFiles}shop=1.0`);
     assert.deepEqual(await installed(), ['lib=1.1']);
+  },
+
+  async 'the advice for a broken package script gets the host updating again'(host) {
+    host.publish('security', 'shop=3.0');
+    assert.equal((await host.install((await host.pending()).packages)).isDone, false);
+    host.publish('security', 'shop=4.0', 'lib=1.1');
+    assert.match((await host.installer.pending(signal)).fault ?? '', /install another version/);
+    host.run('apt-get update; apt-get install --yes shop');
+    assert.deepEqual((await host.update()).installed, ['lib=1.1', 'shop=4.0']);
   },
 };

@@ -52,8 +52,11 @@ function unpackedIn(output: string): Omit<DryRun, 'kept'> {
   return { upgrades, additions };
 }
 
+export function promptsIn(output: string): string[] {
+  return output.match(/(?<=^Package )\S+(?= has conffile prompt)/gm) ?? [];
+}
+
 function keptIn(output: string): string[] {
-  const prompts = output.match(/(?<=^Package )\S+(?= has conffile prompt)/gm) ?? [];
   // Only the debug output of a dry run tells which updates cannot be installed.
   const rejected = output
     .split(/^Checking: /m)
@@ -63,5 +66,5 @@ function keptIn(output: string): string[] {
     )
     // Debian 13 appends a version to the name.
     .map((part) => part.slice(0, part.search(/[ =]/)));
-  return [...new Set([...prompts, ...rejected])];
+  return [...new Set(rejected)];
 }

@@ -80,11 +80,6 @@ const dryRuns: Record<string, [output: string, code: number, expected: RegExp]> 
     /^{"packages":\["curl=1:2~b","libc6=2","libc6:i386=2"\]}$/,
   ],
   'finds nothing': [nothing, 0, /^{"packages":\[\]}$/],
-  'keeps a package back': [
-    `Package nginx has conffile prompt and needs to be upgraded manually\n${upgrading('curl 1 2')}`,
-    1,
-    /"heldBack":"[^"]*holding back nginx; .*"packages":\["curl=2"\]/,
-  ],
   'cannot install an update on Debian 12': [
     `Checking: aa ([])\n${rejecting('bb')}${upgrading('aa 1 2')}`,
     0,
@@ -116,6 +111,22 @@ for (const [what, [output, code, expected]] of Object.entries(dryRuns)) {
     assert.match(JSON.stringify(await apt(root.env, root.path).list([], t.signal)), expected);
   });
 }
+
+test('a conffile prompt holds back only its own package', async (t) => {
+  const root = new FakeRoot(t);
+  // Recorded on Debian 12.
+  const crash = `Package nginx has conffile prompt and needs to be upgraded manually
+Packages that will be upgraded: curl nginx
+Exception: 'NoneType' object has no attribute 'version'`;
+  answer(root, { '': crash, '"nginx$";': upgrading('curl 1 2') });
+  const system = apt(root.env, root.path);
+  assert.deepEqual(await system.list([], t.signal), {
+    heldBack: 'unattended-upgrade is holding back nginx; upgrade manually',
+    packages: ['curl=2'],
+  });
+  await system.installation(['curl=2'], []);
+  assert.match(root.read('apt.conf'), /{ "nginx\$"; }/);
+});
 
 const blocks: Record<string, [outputs: Record<string, string>, expected: RegExp]> = {
   'is skipped along with the updates that depend on it': [

@@ -6,7 +6,7 @@ import type { PendingUpdates } from '../../agent/host.ts';
 import { namesText } from '../host/sentence.ts';
 import { type CommandEnd, failureOf, runProgram } from '../host/shell-command.ts';
 import { readSmallFile, writeSmallFile } from '../host/small-file.ts';
-import { type DryRun, dryRunSettings, readDryRun } from './apt-dry-run.ts';
+import { type DryRun, dryRunSettings, promptsIn, readDryRun } from './apt-dry-run.ts';
 import {
   endText,
   listBytesMax,
@@ -32,7 +32,12 @@ const installation = `if ls /var/lib/dpkg/updates | grep -q '^[0-9]' || dpkg --a
 fi
 exec unattended-upgrade --verbose`;
 
-/** @param folder keeps apt's additional settings, and the blocked packages that the last list has skipped. */
+interface Plan extends DryRun {
+  /** The names of the packages that would ask what to do with a modified conffile. */
+  readonly prompting: readonly string[];
+}
+
+/** @param folder keeps apt's additional settings, and the packages that the last list has skipped. */
 export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
   const env = { ...given, ...plain };
   const skippedFile = 'skipped';
@@ -51,11 +56,17 @@ export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
     return path;
   };
 
-  const dryRun = async (skipped: readonly string[], signal: AbortSignal): Promise<DryRun> => {
+  const dryRun = async (skipped: readonly string[], signal: AbortSignal): Promise<Plan> => {
     const settings = settingsFor(skipped, given.APT_CONFIG) + dryRunSettings;
     const more = { APT_CONFIG: await save('dry-run.conf', settings) };
     const line = 'unattended-upgrade --dry-run --debug --no-minimal-upgrade-steps';
-    return readDryRun(await run(line, signal, more));
+    const end = await run(line, signal, more);
+    // Without minimal steps, unattended-upgrade crashes on a conffile prompt instead of skipping the package.
+    const prompting = promptsIn(end.output).filter((name) => !skipped.includes(name));
+    if (prompting.length === 0) return { ...readDryRun(end), prompting };
+    const rest = await dryRun([...skipped, ...prompting], signal);
+    const kept = [...new Set([...prompting, ...rest.kept])];
+    return { ...rest, kept, prompting: [...prompting, ...rest.prompting] };
   };
 
   /** The blacklist takes only names, so a package goes on it once a dry run has chosen its blocked version. */
@@ -69,7 +80,7 @@ export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
       skipped.push(...blockedIn(plan).filter((one) => !skipped.includes(one)));
       plan = await dryRun(skipped, signal);
     }
-    await save(skippedFile, skipped.join('\n'));
+    await save(skippedFile, [...skipped, ...plan.prompting].join('\n'));
     const kept = plan.kept.filter((name) => !skipped.map(packageName).includes(name));
     const heldBack = heldBackText(kept, skipped, stopped);
     // An update that is kept back only because it depends on a blocked one needs no operator.

@@ -29,7 +29,7 @@ export const listBytesMax = 4 * 1024 * 1024;
 
 /** Returns the first part of `name=version`. */
 export function packageName(one: string): string {
-  return one.slice(0, one.indexOf('='));
+  return one.replace(/=.*/s, '');
 }
 
 export function endText({ code, lastWords }: JobEnd): string {
