@@ -55,6 +55,26 @@ for (const [name, version, update] of [
   });
 }
 
+for (const [name, version, update] of [
+  ['linux', 'v2', 'v2'],
+  ['nginx', '2', 'nginx=2'],
+]) {
+  test(`a host that is overdue through no fault of ${name} starts its canary period when it is back`, async (t) => {
+    const { fleet, first, second, blocked, has } = await start(t);
+    first.offer(name, version);
+    await fleet.until(() => has(first, update));
+    first.isInMaintenance = true;
+    second.offer(name, version);
+    await fleet.pass(40 * minuteMs);
+    assert.equal((await fleet.host(first.id)).state, 'overdue');
+    first.isInMaintenance = false;
+    await fleet.pass(canaryForMs - minuteMs);
+    assert.equal(has(second, update), false);
+    await fleet.pass(5 * minuteMs);
+    assert.deepEqual([has(second, update), await blocked()], [true, []]);
+  });
+}
+
 test('maintenance does not excuse a failure that began before it', async (t) => {
   const { fleet, first, blocked, tested } = await start(t);
   await tested('linux', 'v2');

@@ -246,7 +246,9 @@ export function finished(host: RegisteredHost, grant: string, at: number): Step 
   const isUpdated = request.origin === 'source' && was.kind !== 'fallingBack';
   const isInPlace = slot.installed !== undefined && host.bootId === slot.bootId;
   const updatedAt = isUpdated && !isInPlace ? at : host.updatedAt;
-  const packages = phase.lastFailure === undefined ? slot.installed : undefined;
+  // A host that was merely late, through no fault of the packages, remains their canary.
+  const isExcused = was.kind === 'overdue' && was.failure.version === undefined;
+  const packages = phase.lastFailure === undefined || isExcused ? slot.installed : undefined;
   const last =
     packages === undefined ? host.installed : { at, packages: withUntested(host, packages) };
   const kernel =
