@@ -40,7 +40,7 @@ const rewordings: readonly (readonly [RegExp, string])[] = [
   [/^correct the host/, 'fix the host'],
   [/^find out why, and then:/, 'investigate, then run:'],
   [
-    /^hosts take a newer version by themselves; after any other repair:/,
+    /hosts take a newer version by themselves; after any other repair:/,
     'a newer version will roll out automatically; to retry this one, run:',
   ],
   [/(its replacement|the host is gone):/g, '$1, run:'],
@@ -101,6 +101,14 @@ function withoutFalseAlarm(expected: Readonly<Record<string, unknown>>): object 
     (expected.kind === 'version-stopped' && ['libbad=2', 'v9'].includes(`${expected.version}`)) ||
     (expected.kind === 'red' && expected.why === 'HAProxy shows it as MAINT');
   return isFalseAlarm ? { ...expected, needsPerson: false } : expected;
+}
+
+/** Version 1.3.0 did not say that the rollout waits for a failed host that still holds its slot. */
+function withRepairStep(expected: Readonly<Record<string, unknown>>): typeof expected {
+  const [host] = /^(failed|half-installed)\.example(?= has failed)/.exec(`${expected.why}`) ?? [];
+  if (expected.kind !== 'version-stopped' || host === undefined) return expected;
+  const cure = `fix ${host} first, because a failed host keeps its slot; ${expected.cure}`;
+  return { ...expected, cure };
 }
 
 /** Returns the arguments of a command for a member. The default output is JSON. */
@@ -177,7 +185,7 @@ function fieldDifferences(expected: unknown, actual: unknown, path: string): Dif
     return expected.flatMap((entry, at) => fieldDifferences(entry, actual[at], below(path, at)));
   }
   if (isObject(expected) && isObject(actual)) {
-    return Object.entries(withoutFalseAlarm(expected)).flatMap(([name, value]) =>
+    return Object.entries(withoutFalseAlarm(withRepairStep(expected))).flatMap(([name, value]) =>
       fieldDifferences(value, actual[name], below(path, name)),
     );
   }

@@ -114,7 +114,7 @@ export function fleetProblems(fleet: Fleet, what: Circumstances): readonly Fleet
     const stop = fleet.versions.stopOf(version, what.now);
     // The same before and after the stop is recorded.
     const since = stop.failures?.[0]?.at ?? stop.at;
-    const [why, cure] = [stopReason(fleet, stop, version), stopCure(version)];
+    const [why, cure] = [stopReason(fleet, stop, version), stopCure(fleet, stop, version)];
     return {
       kind: 'version-stopped',
       version,

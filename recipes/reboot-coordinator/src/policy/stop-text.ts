@@ -22,8 +22,16 @@ export function stopReason(fleet: FleetState, { reason, failures }: Stop, about?
  * Waiting comes first, because `resume` lets hosts boot the version that has failed. A corrected
  * libc brings no newer version, so it needs that command.
  */
-export function stopCure(version: string): string {
-  return `${newerVersionHint}; ${retryCure(version)}`;
+export function stopCure(fleet: FleetState, { failures = [] }: Stop, version: string): string {
+  const broken = fleet.holders.filter(
+    ({ record, phase }) =>
+      phase.kind === 'broken' && failures.some(({ host }) => host === record.id),
+  );
+  const repair =
+    broken.length === 0
+      ? ''
+      : `fix ${listText(broken.map(nameOf))} first, because a failed host keeps its slot; `;
+  return `${repair}${newerVersionHint}; ${retryCure(version)}`;
 }
 
 export const newerVersionHint = 'a newer version will roll out automatically';

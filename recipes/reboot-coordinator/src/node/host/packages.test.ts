@@ -64,6 +64,7 @@ test('packages between "not installed" and "installed" are named', async (t) => 
   write(fine);
   assert.equal(await packageObstacle(root.path), undefined);
   write({ ...fine, linux: 'install ok half-configured', libc: 'install reinstreq half-installed' });
-  const why = 'dpkg has not finished installing linux, libc; run "dpkg --configure -a"';
+  const why =
+    'dpkg has not finished installing linux, libc; run "dpkg --configure -a", or if the package itself is broken, install another version of it';
   assert.deepEqual(await packageObstacle(root.path), { cause: 'half-installed', why });
 });

@@ -106,5 +106,5 @@ async function whyUnfinished(root: string): Promise<string | undefined> {
   }
   const names = [...database.matchAll(unfinishedPackage)].map(([, name = '']) => name);
   if (names.length === 0) return undefined;
-  return `dpkg has not finished installing ${namesText(names)}; ${advice}`;
+  return `dpkg has not finished installing ${namesText(names)}; ${advice}, or if the package itself is broken, install another version of it`;
 }
