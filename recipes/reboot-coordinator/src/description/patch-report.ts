@@ -114,7 +114,7 @@ export function patchLines(report: PatchReport, shownMax: number): string[] {
         `group ${group} has been waiting${time(since)}${isRoutine ? '' : ' and needs attention'}: ${why}`,
     ),
     ...list('are waiting to reboot or have not finished rebooting', waiting),
-    ...list('are running an older version than the one installed', outdated),
+    ...list('have an update that is not being applied', outdated),
     ...list('cannot tell whether they need a reboot', unknown),
   ];
 }
