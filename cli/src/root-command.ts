@@ -19,7 +19,7 @@ import {
   withExamples,
 } from './shell/index.ts';
 
-export const version = '1.3.0';
+export const version = '1.4.0';
 const defaultEndpoint = '127.0.0.1:2379';
 
 interface GlobalOptions extends TlsFiles {

@@ -1,2 +1,2 @@
 /** A test checks that this is the version in package.json. */
-export const version = '1.3.0';
+export const version = '1.4.0';
