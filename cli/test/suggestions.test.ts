@@ -117,7 +117,7 @@ test('every command that a message suggests runs', async (t) => {
     messages.map(({ line }) =>
       line
         .replace(/(?<=--change )\S+/, '2')
-        .replace(/(?<=--rev )\S+|REVISION|LIMIT/g, '1')
+        .replace(/(?<=--rev )\S+|REVISION|LIMIT|SECONDS/g, '1')
         .replace(placeholders, 'x'),
     ),
   );
