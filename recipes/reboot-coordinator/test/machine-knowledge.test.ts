@@ -128,7 +128,7 @@ test('a host that is set to boot its old version is done, and at no revision pat
     [],
   );
   assert.deepEqual([(await fleet.host(a.id)).state, a.boots], ['done', 2]);
-  assert.match(await patchedText(fleet), /^not patched\n.*older version.*\n.*although v2/);
+  assert.match(await patchedText(fleet), /^not patched\n.*not being applied:\n.*although v2/);
   assert.match(await statusText(fleet, a.id), /not patched: it runs v1, although v2/);
 });
 

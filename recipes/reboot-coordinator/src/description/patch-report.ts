@@ -20,7 +20,7 @@ export interface PatchReport {
   readonly hosts: number;
   /** The hosts that need a reboot or have not finished it, the longest wait first. */
   readonly waiting: readonly ReportedHost[];
-  /** The hosts that ask for no reboot, although they run an older version than they have installed. */
+  /** The hosts that have an update but neither install it nor request a reboot for it. */
   readonly outdated?: readonly ReportedHost[] | undefined;
   /** The hosts of which nobody knows whether they need a reboot. */
   readonly unknown: readonly ReportedHost[];
