@@ -64,7 +64,7 @@ export const exceptions: Readonly<Record<string, Exception>> = {
   'Maintenance.HashKV': differs(
     "the hash covers the revisions in Lockstep's own format, so hashes are comparable only between members of the same cluster",
   ),
-  'Maintenance.Downgrade': absent('a cluster cannot be downgraded'),
+  'Maintenance.Downgrade': absent('the cluster version cannot be lowered'),
   'Auth.UserAdd hashedPassword': differs(
     'Lockstep accepts bcrypt hashes with a cost between 10 and 14. etcd ignores the hash and sets an empty password',
   ),
