@@ -4,17 +4,19 @@ import { copyFile, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promi
 import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
+import { withDirectImports } from './direct-imports.js';
 
 const from = new URL('./src/', import.meta.url);
 const to = new URL('../server/dist/console/', import.meta.url);
 
-// esbuild does not minify template literals, so the indentation of the HTML would ship with the page.
-const stripIndentation = {
-  name: 'strip-indentation',
+const prepareSources = {
+  name: 'prepare-sources',
   setup(builder) {
     builder.onLoad({ filter: /\.ts$/ }, async ({ path }) => {
-      if (!path.startsWith(fileURLToPath(from))) return undefined;
-      return { contents: (await readFile(path, 'utf8')).replace(/^ +/gm, ''), loader: 'ts' };
+      const source = withDirectImports(await readFile(path, 'utf8'));
+      // esbuild does not minify template literals, so the indentation of the HTML would ship with the page.
+      const isConsole = path.startsWith(fileURLToPath(from));
+      return { contents: isConsole ? source.replace(/^ +/gm, '') : source, loader: 'ts' };
     });
   },
 };
@@ -28,7 +30,7 @@ function bundle(entries, options) {
     outdir: fileURLToPath(to),
     bundle: true,
     minify: true,
-    plugins: [stripIndentation],
+    plugins: [prepareSources],
     target: 'es2022',
     platform: 'browser',
     // Use the client's sources, so that the client need not be built first.

@@ -34,8 +34,8 @@ export const modules: readonly ModuleRule[] = [
   },
   {
     name: 'console: its build',
-    files: ['console/build.js'],
+    files: ['console/build.js', 'console/direct-imports.js'],
     libraries: ['esbuild'],
-    node: ['fs/promises', 'path', 'url'],
+    node: ['fs', 'fs/promises', 'path', 'url'],
   },
 ];
