@@ -1,4 +1,7 @@
-/** Members, services and reboot agents are upgraded from 1.0 and from each later release, while all of them work. */
+/**
+ * Members, services and reboot agents are upgraded from 1.0 and from each later release, while all of them work.
+ * An upgrade from the latest release is also rolled back.
+ */
 import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -7,7 +10,7 @@ import { type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '@lockstep/client';
 import { commandOf } from '../../released/build.ts';
-import { releasesSince } from '../../released/releases.ts';
+import { latestRelease, releasesSince } from '../../released/releases.ts';
 import type { Libraries, ReleasedVersion } from '../../released/version.ts';
 import { withVersions } from '../../released/with-versions.ts';
 import { lockstep, Program, temporaryDirectory, until } from '../../support/processes.ts';
@@ -97,9 +100,9 @@ class Host {
     writeFileSync(this.#path('needed'), `kernel ${this.#boots}`);
   }
 
-  /** Restarts the agent without a reboot, as the upgrade of its package does. */
-  upgrade(): void {
-    this.command = undefined;
+  /** Restarts the agent without a reboot, with this checkout's program unless `command` is given. */
+  install(command?: string): void {
+    this.command = command;
     writeFileSync(this.#path('restart'), '');
   }
 
@@ -161,27 +164,28 @@ async function upgrade(
       { withinMs: 120_000, describe: () => hosts.map((host) => host.describe()).join('\n') },
     );
   };
-  const upgradeMembers = async () => {
+  const switchMembers = async (program?: string) => {
     for (const member of cluster.members) {
       await member.stop();
-      await member.run();
+      await member.run(program);
       await allWorkGoesOn();
     }
   };
-  const upgradeClients = async () => {
+  const switchClients = async (program?: string) => {
     for (const [at, host] of hosts.entries()) {
-      host.upgrade();
+      host.install(program);
       // Version 1.0 drops a run if it is stopped while it records the start of that run.
       if (released.name === 'a5d7deb') await once(work, 'run');
       await stops[at]?.();
-      stops[at] = startService(present, endpoints, work);
+      stops[at] = startService(program === undefined ? present : released, endpoints, work);
       await allWorkGoesOn();
     }
   };
 
   await allWorkGoesOn();
-  const order = [upgradeMembers, upgradeClients];
+  const order = [switchMembers, switchClients];
   for (const step of first === 'members' ? order : order.reverse()) await step();
+  if (released.name === latestRelease) for (const step of order) await step(command);
   await allWorkGoesOn();
   await stopAll();
 
