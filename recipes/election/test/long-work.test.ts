@@ -271,6 +271,45 @@ for (const [what, options, second] of [
   }
 }
 
+for (const keepAlive of [undefined, 'loop'] as const) {
+  const limited = { everyMs: 86_400_000, maxMs: 20_000, keepAlive };
+
+  test(`maxMs aborts the signal of a task's lock, and cleanup still gets one (keepAlive: ${keepAlive})`, async (t) => {
+    const [cluster, replicas] = await replicasOf(t);
+    const seen: [number, boolean][] = [];
+    await replicas.start('job', limited, async ({ client }) => {
+      for (const ms of [60_000, 1_000]) {
+        await new Mutex(client, 'db').run(async ({ signal }) => {
+          await pause(cluster.clock, ms, signal);
+          seen.push([Math.round(cluster.now / 1_000), signal.aborted]);
+        });
+      }
+    });
+    await cluster.advance(90_000);
+    assert.deepEqual(seen, [
+      [20, true],
+      [21, false],
+    ]);
+  });
+
+  test(`a run that times out while it waits for a lock never gets it (keepAlive: ${keepAlive})`, async (t) => {
+    const [cluster, replicas] = await replicasOf(t);
+    void new Mutex(cluster.client(), 'db').run(() => pause(cluster.clock, 60_000));
+    await cluster.advance(10);
+    let hasWorked = false;
+    await replicas.start('job', limited, ({ client }) =>
+      new Mutex(client, 'db').run(() => {
+        hasWorked = true;
+      }),
+    );
+    await cluster.advance(90_000);
+    assert.equal(hasWorked, false);
+    assert.deepEqual(await replicas.history('job'), [
+      'failed: run 1 of "job" did not finish within 20000 ms',
+    ]);
+  });
+}
+
 test('a lock that outlives its task expires like any other', async (t) => {
   const [cluster, replicas] = await replicasOf(t);
   await replicas.start('job', daily, ({ client }) => new Mutex(client, 'db').acquire());

@@ -4,6 +4,7 @@ import {
   checkedValues,
   invalid,
   keepOpen,
+  LinkedController,
   type OptionRules,
   optionRule as rule,
 } from '@lockstep/client/internal';
@@ -101,7 +102,7 @@ export abstract class Lockable<
   async acquire(given: AcquireOptions & Options = {} as AcquireOptions & Options): Promise<Held> {
     this.#acquireRules ??= { ...acquireRules, ...this.ownOptionNames };
     const request = this.#request(checkedOptions('acquire()', given, this.#acquireRules));
-    return await measuredWait(request, () => waitForLock(request));
+    return await measuredWait(request, () => waitWithinTask(request));
   }
 
   /** Acquires the lock without waiting. Resolves with undefined if it is not available. */
@@ -170,6 +171,16 @@ export abstract class Lockable<
     const hold = (ownership: Ownership): Held => this.hold(ownership);
     return { client: source.client, source, name, kind, claims, signal, timeoutMs, onQueued, hold };
   }
+}
+
+/** Inside a job, the wait ends at the task's time limit. Otherwise, runs that have timed out would still get the lock. */
+function waitWithinTask<Held extends Lock>(
+  request: LockRequest<Held> & WaitDetails,
+): Promise<Held> {
+  const deadline = TaskLocks.deadline();
+  if (deadline === undefined) return waitForLock(request);
+  const linked = new LinkedController(request.signal, deadline);
+  return linked.during((signal) => waitForLock({ ...request, signal }));
 }
 
 function checkedRun(what: string, task: unknown, options: RunLimit): RunLimit {

@@ -37,10 +37,13 @@ export async function runTask<Held extends Lock, Result>(
   const { session } = lock;
   const { client } = session;
   const stop = new AbortController();
-  const stopListening = whenAborted(client.closing, (reason) => stop.abort(reason));
+  const abort = (reason: unknown): void => stop.abort(reason);
+  const stopListening = whenAborted(client.closing, abort);
+  const deadline = TaskLocks.deadline();
+  const leaveDeadline = deadline && whenAborted(deadline, abort);
   const beganInClose = client.closing.aborted;
   lock.beginTask(stop.signal);
-  lock.onLoss = (reason) => stop.abort(reason);
+  lock.onLoss = abort;
   const run = new Run(client, claims, lock.keys);
   const name = (): string => workUnder(claims.map((claim) => claim.name));
   const finish = keepOpen(client, () => run.awaitsCaller(), session, name);
@@ -68,6 +71,7 @@ export async function runTask<Held extends Lock, Result>(
     throw lock.current.isGivenUp || wasRefused ? stop.signal.reason : error;
   } finally {
     stopListening();
+    leaveDeadline?.();
     kept?.abort();
   }
 }

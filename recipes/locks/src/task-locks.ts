@@ -1,4 +1,4 @@
-/** Renews the locks of a job's task from the worker thread, so that the task may block the event loop. */
+/** Ties locks to the job's task that requests them: the worker thread renews them, and they share its time limit. */
 import type { Session } from '@lockstep/client';
 import { LinkedController, SharedSession, whenAborted } from '@lockstep/client/internal';
 import { AsyncLocalStorage } from '#async-context';
@@ -7,8 +7,10 @@ import type { SessionSource } from './session-source.ts';
 interface JobTask {
   /** The job's session, which the job already holds. */
   readonly session: Session;
-  /** How long the thread renews the task's locks. May be infinite. */
+  /** How long the thread renews the task's locks. May be infinite, and is 0 for a job without the thread. */
   readonly maxMs: number;
+  /** Aborts when the task reaches its time limit. */
+  readonly late: AbortSignal;
   /** Aborts when the task has returned or thrown. */
   readonly over: AbortSignal;
 }
@@ -32,8 +34,14 @@ export class TaskLocks {
 
   /** Returns the source of the session for a lock that the caller requests now. */
   static sourceFor(given: SessionSource): SessionSource {
-    const locks = TaskLocks.#ofCaller();
+    const locks = TaskLocks.#renewedForCaller();
     return locks === undefined ? given : locks.#heldSource(given);
+  }
+
+  /** Returns the time limit of the calling task, unless it has passed: cleanup code may still take locks. */
+  static deadline(): AbortSignal | undefined {
+    const locks = TaskLocks.#ofCaller();
+    return locks === undefined || locks.#task.late.aborted ? undefined : locks.#task.late;
   }
 
   /**
@@ -41,7 +49,7 @@ export class TaskLocks {
    * in an outage that its lease survives.
    */
   static keep(session: Session, keys: readonly string[]): AbortController | undefined {
-    const locks = TaskLocks.#ofCaller();
+    const locks = TaskLocks.#renewedForCaller();
     if (locks === undefined) return undefined;
     const done = new AbortController();
     for (const key of keys) void locks.#hold(session, { key }, done.signal);
@@ -51,6 +59,11 @@ export class TaskLocks {
   static #ofCaller(): TaskLocks | undefined {
     const locks = locksAround.getStore();
     return locks === undefined || locks.#task.over.aborted ? undefined : locks;
+  }
+
+  static #renewedForCaller(): TaskLocks | undefined {
+    const locks = TaskLocks.#ofCaller();
+    return locks !== undefined && locks.#task.maxMs > 0 ? locks : undefined;
   }
 
   #heldSource(given: SessionSource): SessionSource {

@@ -48,11 +48,12 @@ export async function callTask(
   const finish = keepOpen(client, isCaller, undefined, () => what);
   const work = (): unknown => Run.awaitPart(() => task(context, { ...run, stop: signal }));
   // With `worker`, a program that hangs keeps everything.
-  const heldMs = keepAlive === 'worker' ? Infinity : (maxMs ?? Infinity);
-  const locks = { session, maxMs: heldMs, over: over.signal };
+  const threadMs = keepAlive === 'worker' ? Infinity : (maxMs ?? Infinity);
+  const heldMs = keepAlive === 'loop' ? 0 : threadMs;
+  const locks = { session, maxMs: heldMs, late: stop.signal, over: over.signal };
   const call = async (): Promise<CallEnd> => {
     try {
-      await (keepAlive === 'loop' ? work() : TaskLocks.during(locks, work));
+      await TaskLocks.during(locks, work);
       return { state: 'succeeded', wasStopped: signal.aborted };
     } catch (error) {
       return { state: isStopReason(error, jobStop) ? 'interrupted' : 'failed', error };
