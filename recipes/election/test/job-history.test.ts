@@ -416,3 +416,21 @@ test('a run of a command in the future needs attention', async (t) => {
   const kindsAt = (ms) => jobProblems(status, client.clock.wall() + ms).map(({ kind }) => kind);
   assert.deepEqual([kindsAt(0), kindsAt(-86_400_000)], [['failed'], ['failed', 'clock']]);
 });
+
+test('an outage does not add to the recorded duration of a command', async (t) => {
+  const cluster = await startCluster(t, 1);
+  const runs = new CommandRuns(cluster.client(), 'job', 60_000);
+  const call = { timeoutMs: 60_000 };
+  await cluster.advanceUntil(runs.start(1, 'a', call));
+  cluster.kill('a');
+  await cluster.advance(2_000);
+  const ended = runs.end(1, { error: undefined, wasStopped: false }, call);
+  await cluster.advance(20_000);
+  cluster.restart('a');
+  await cluster.advanceUntil(ended);
+  const { history = [] } = await cluster.advanceUntil(inspectJob(cluster.client(), 'job'));
+  const seconds = history.map(({ startedAt, endedAt }) =>
+    Math.round((endedAt - startedAt) / 1_000),
+  );
+  assert.deepEqual(seconds, [2]);
+});

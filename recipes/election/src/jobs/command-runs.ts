@@ -83,7 +83,9 @@ export class CommandRuns {
   }
 
   end(token: number, { error, wasStopped }: CommandResult, call: CallOptions): Promise<void> {
-    return this.#change(call, (record, endedAt) => {
+    // Not the time of the write, which an outage delays.
+    const endedAt = this.#client.clock.wall();
+    return this.#change(call, (record) => {
       const { phase } = record;
       if (phase.kind !== 'running' || phase.token !== token) return undefined;
       if (wasStopped && error !== undefined) return withEnd(record, phase.run, stoppedCleanly);
