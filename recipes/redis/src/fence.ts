@@ -103,7 +103,13 @@ export class Fence {
     const checked = checkedCommands(commands, this.fenceKey);
     holder.assertHeld();
     const keys = checked.map(([, key]) => key);
-    const rest = checked.flatMap(([name, , ...more]) => [more.length + 1, name, ...more]);
+    // The client adds its prefix only to the script's keys, but all arguments of these two commands are keys.
+    const prefix = this.#redis.options?.keyPrefix ?? '';
+    const rest = checked.flatMap(([name, , ...more]) => [
+      more.length + 1,
+      name,
+      ...(name === 'del' || name === 'unlink' ? more.map((key) => withPrefix(prefix, key)) : more),
+    ]);
     const reply: unknown = await this.#redis.eval(
       script,
       keys.length + 1,
@@ -159,6 +165,10 @@ export class Fence {
   async raise(holder: TokenHolder): Promise<void> {
     await this.run(holder, []);
   }
+}
+
+function withPrefix(prefix: string, key: RedisArgument): RedisArgument {
+  return typeof key === 'object' ? Buffer.concat([Buffer.from(prefix), key]) : `${prefix}${key}`;
 }
 
 function checkedCommands(

@@ -209,6 +209,11 @@ export function fenceSuite(kind: RedisKind): void {
       assert.equal(await redis.get(`${own}:a`), 'x');
       assert.equal(await redis.get(`${own}:${fence.fenceKey}`), '5');
       assert.equal(hashed(`${own}:${fence.fenceKey}`), hashed(`${own}:a`));
+      for (const name of ['del', 'unlink']) {
+        await redis.mset(`${own}:a`, 1, `${own}:${own}:b`, 1, `${own}:b`, 1);
+        assert.deepEqual(await fence.run(holder(5), [[name, 'a', `${own}:b`]]), [2]);
+        assert.deepEqual(await redis.mget(`${own}:${own}:b`, `${own}:b`), [null, '1']);
+      }
     });
   }
 
