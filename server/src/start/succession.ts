@@ -1,7 +1,9 @@
 /** Lets a member that was replaced at its own address join again without the help of a person. */
+import { promisify } from 'node:util';
 import type { MemberConfig } from '../config/config.ts';
 import type { Member } from '../member/member.ts';
-import { mustBeReplaced } from '../storage/errors.ts';
+import { mustBeReplaced, RemovedMemberError } from '../storage/errors.ts';
+import { writeGaveWay } from '../storage/gave-way.ts';
 import { close, type DataHost, type OpenedData, openData, takePlace } from './data.ts';
 import { askWithoutData, waitingPlace } from './peer-probe.ts';
 
@@ -29,6 +31,8 @@ export async function prepareSuccessor(
   addresses: readonly string[],
 ): Promise<boolean> {
   if (!mustBeReplaced(error)) return false;
+  // Otherwise its service would restart it, and it would serve stale reads whenever its former peers are down.
+  if (error instanceof RemovedMemberError) await promisify(writeGaveWay)(host.disk, error.message);
   const successor = await waitingPlace(config, host, addresses);
   if (successor === undefined) return false;
   await close(await takePlace(config, host, successor));

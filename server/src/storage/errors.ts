@@ -43,6 +43,9 @@ export class ReplaceMemberError extends Error {
   override readonly name = 'ReplaceMemberError';
 }
 
+/** The member was removed from its cluster. */
+export class RemovedMemberError extends ReplaceMemberError {}
+
 /** Returns true if only a new member can take the place of the one with this error. */
 export function mustBeReplaced(error: Error): boolean {
   return (

@@ -1,6 +1,6 @@
 /**
- * A member that has given way to another cluster notes the reason in its data directory. A service
- * manager starts such a member again and again, and it would serve once that cluster is briefly down.
+ * A member that was removed, or has given way to another cluster, records the reason in its data directory.
+ * A service manager keeps restarting such a member, and it would serve once that cluster is briefly down.
  */
 import type { Disk, Done } from '../ports.ts';
 

@@ -196,7 +196,22 @@ describe('a member that starts with its old files', () => {
     await a.change(async (members) => members.remove(await idOf(members, b)));
     assert.match(String(await b.running?.failed), /was removed/);
     await a.add(b);
-    assert.equal((await (await b.start()).failed).name, 'SuccessorError');
     await serve(b);
+    assert.equal(await b.clusterId(), await a.clusterId());
+  });
+
+  test('stays down after its removal while its former peers are stopped', async (t) => {
+    const [a, b] = await hostsOf(t);
+    listEachOther(a, b);
+    await serve(a, b);
+    await a.versionHasRisen();
+    await a.change(async (members) => members.remove(await idOf(members, b)));
+    await b.running?.failed;
+    const file = await a.save();
+    await stop(a);
+    await Promise.all([
+      assert.rejects(b.start(), /was removed from the cluster/),
+      a.restoreAndServe(file),
+    ]);
   });
 });

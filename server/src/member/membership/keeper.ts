@@ -1,5 +1,5 @@
 import { decodeChange, isJoint, isMember } from '../../core/raft/membership.ts';
-import { ReplaceMemberError } from '../../storage/errors.ts';
+import { RemovedMemberError, ReplaceMemberError } from '../../storage/errors.ts';
 import type { EventReports } from '../event-reports.ts';
 import type { PeerFrame } from '../peers/frame.ts';
 import type { IncomingLink } from '../peers/incoming-link.ts';
@@ -140,7 +140,7 @@ class OwnRemoval {
     const { electionTicks } = options.raft;
     if (this.#isGone) {
       if (++this.#goneTicks < lingerTicks) return;
-      return this.#host.fail(new ReplaceMemberError(removedSentence(options.name)));
+      return this.#host.fail(new RemovedMemberError(removedSentence(options.name)));
     }
     this.#goneTicks = 0;
     if (this.#hasSuccessorHere) {

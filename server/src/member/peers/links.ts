@@ -406,8 +406,8 @@ export function wipedSentence(name: string): string {
 
 export function removedSentence(name: string): string {
   return (
-    `member ${name} was removed from the cluster and is shutting down. Member IDs are never reused, ` +
-    `so to add this host again, run "lockstep member add ${name} --peer-address HOST:PORT" against ` +
-    'the other members, then start it with an empty data directory and --initial-cluster-state existing'
+    `member ${name} was removed from the cluster, so stop and disable its service. To add this host again, ` +
+    `run "lockstep member add ${name} --peer-address HOST:PORT" against the other members and restart ` +
+    'this one, or invite it if you created the cluster with "member init"'
   );
 }
