@@ -637,6 +637,25 @@ describe('users of one subfolder', () => {
     assertPrints(await as('root', 'get config/web/.lockstep-document'), '');
   });
 
+  test('import their own export again after a put', async () => {
+    await change('ada', 'put config/web/beta false');
+    for (const [format, limit] of [
+      ['json', 6],
+      ['yaml', 7],
+      ['env', 8],
+    ]) {
+      const { stdout } = await as('ada', `export config/web/ --format=${format}`);
+      const edited = `${stdout}`.replace(/\d/, limit);
+      const { exitCode, stderr } = await as(
+        'ada',
+        `import - config/web/ --format=${format} --yes`,
+        edited,
+      );
+      assert.equal(exitCode, 0, stderr);
+      assert.deepEqual(await exported('config/web/'), { beta: false, checkout: true, limit });
+    }
+  });
+
   test('keep the types of an import that they cannot read', async () => {
     const first = { a: { port: 80, tag: '1.10' } };
     await load('root', 'team/', first);

@@ -10,6 +10,7 @@ import {
   isSame,
   jsonText,
   kindOf,
+  looksImported,
   storedText,
   stringIn,
   textKind,
@@ -46,18 +47,19 @@ export interface DocumentChange extends Content {
   readonly unseen: Entries;
 }
 
-/**
- * @param isOlder returns whether the first key was created before the second.
- * @throws DocumentError; Error if a type is in doubt.
- */
+/** @throws DocumentError; Error if a type is in doubt. */
 export function changeTo(
   request: Import,
   now: Folder,
-  isOlder: (one: Entry, other: Entry) => boolean,
+  createRevisionOf: (entry: Entry) => number,
 ): DocumentChange {
   const { format, deletes } = request;
   const { exported } = now;
-  const { imported, equal } = entriesOf(request, now);
+  const isOlder = (one: Entry, other: Entry): boolean =>
+    createRevisionOf(one) < createRevisionOf(other);
+  const untyped = [...now.entries.values()].filter(({ kind }) => kind === unknownKind);
+  const mayHaveHiddenTypes = looksImported(untyped.map(createRevisionOf));
+  const { imported, equal } = entriesOf(request, now, mayHaveHiddenTypes);
   const unseen = only(now.entries, (entry) => {
     if (exported.has(entry.name) || imported.has(entry.name)) return false;
     const outer = sectionsOf(entry.name).flatMap((name) => now.entries.get(name) ?? []);
@@ -102,6 +104,7 @@ export function changeTo(
 function entriesOf(
   { content, format }: Import,
   now: Folder,
+  mayHaveHiddenTypes: boolean,
 ): { readonly imported: Entries; readonly equal: ReadonlySet<string> } {
   const { exported } = now;
   const imported = new Map<string, Entry>();
@@ -113,13 +116,14 @@ function entriesOf(
     // A `.env` file has no types, so it changes none.
     if (format === 'env') {
       const changed = { ...entry, kind: old.kind };
-      if (old.text !== entry.text) refuseDoubt(now, [changed]);
+      if (mayHaveHiddenTypes && old.text !== entry.text) refuseDoubt(now, [changed]);
       return changed;
     }
     if (shown === undefined || !isEqualIn(format, shown, value)) return entry;
     equal.add(name);
     // The file may be an export in which this user got the wrong type.
-    if (format === 'yaml' || !isSame(shown, valueIn(old.text, textKind))) refuseDoubt(now, [old]);
+    const dependsOnType = format === 'yaml' || !isSame(shown, valueIn(old.text, textKind));
+    if (mayHaveHiddenTypes && dependsOnType) refuseDoubt(now, [old]);
     const isGuess = old.kind === unknownKind && now.hidden.length > 0 && !isAlwaysText(old.text);
     const takesKind = !isGuess && isSame(valueIn(old.text, entry.kind), shown);
     return { ...entry, text: old.text, kind: takesKind ? entry.kind : old.kind };

@@ -63,7 +63,7 @@ export class DocumentFile {
     const change = changeTo(
       { content: this.#content, format: this.#format, deletes },
       now,
-      (one, other) => (ages.get(one.name) ?? 0) < (ages.get(other.name) ?? 0),
+      ({ name }) => ages.get(name) ?? 0,
     );
     const renamed = this.#format === 'env' ? upcasedIn(change.imported, now.entries) : undefined;
     if (renamed !== undefined)

@@ -29,7 +29,7 @@ function keys(
 ): Values {
   const content = readDocument(Buffer.from(text), format);
   const now = folderOf({ prefix: '' }, values, { around: new Map(), hidden: [] });
-  const { entries } = changeTo({ content, format, deletes: false }, now, () => false);
+  const { entries } = changeTo({ content, format, deletes: false }, now, () => 0);
   const shape = { ...emptyShape, indent: content.indent, names: treeOf(entries.values()) };
   const texts = new Map([...entries].map(([name, { text }]) => [name, text]));
   return texts.set(shapeName, shapeText(shape));
