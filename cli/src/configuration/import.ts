@@ -31,9 +31,9 @@ A trailing "/" is added to PREFIX if missing. Unchanged keys are not rewritten, 
 never deleted. Use "-" as PATH to read from standard input.
 
 Each value in a JSON or YAML file becomes a key, and a list counts as a single value. Strings are
-stored as is, and everything else as JSON. The key PREFI${shapeName}X records the property
-order and which values are strings, so that "lockstep export" can reproduce the document. Comments
-are not stored.
+stored as is, and everything else as JSON. The key PREFIX/${shapeName} records the
+property order and which values are strings, so that "lockstep export" can reproduce the document.
+Comments are not stored.
 
 Imported properties take their order from the file, and other properties keep their positions. To
 replace a section with a value or vice versa, add --delete. Without --delete, {} or null leaves a
