@@ -57,10 +57,10 @@ export class AptHost {
       echo "deb [trusted=yes] copy:$folder ./" >/etc/apt/sources.list.d/${origin}.list`);
   }
 
-  async pending(): Promise<PendingUpdates> {
+  async pending(installer = this.installer): Promise<PendingUpdates> {
     // Skips the wait that follows any use of the package manager.
     this.run("touch -d '1 hour ago' /var/lib/dpkg/status /var/lib/apt/lists /etc/apt/apt.conf.d");
-    const pending = await this.installer.pending(signal, true);
+    const pending = await installer.pending(signal, true);
     assert.equal(pending.fault, undefined);
     return { ...pending, packages: pending.packages.toSorted() };
   }

@@ -83,6 +83,16 @@ export const cases: Readonly<Record<string, (host: AptHost) => Promise<void>>> =
     assert.deepEqual((await host.update()).installed, ['lib=1.2', 'shop=4.0.1']);
   },
 
+  async 'a conffile that is edited while its update waits holds back only that update'(host) {
+    host.run(`dpkg -i ${testFiles}shop=4.0`);
+    host.publish('security', 'shop=4.1', 'lib=1.1');
+    const { installer } = host;
+    assert.deepEqual((await host.pending(installer)).packages, ['lib=1.1', 'shop=4.1']);
+    host.run('echo edited >/etc/shop.conf');
+    const { packages } = await installer.pending(signal, true);
+    assert.deepEqual([packages, await host.install(packages)], [['lib=1.1'], { isDone: true }]);
+  },
+
   async 'a package from a failed installation counts as installed only after its repair'(host) {
     host.publish('security', 'shop=3.0', 'lib=1.1');
     host.run(`dpkg -i ${testFiles}lib=1.1`);

@@ -94,7 +94,6 @@ export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
   };
 
   return {
-    hasOwnLists: true,
     async refresh(signal) {
       // By default, a repository that is away is only a warning.
       const end = await run('apt-get -qq -o APT::Update::Error-Mode=any update', signal);

@@ -92,7 +92,7 @@ export class LinuxInstaller implements Installer {
     const stopped = this.#stopped;
     const stamp = `${await system.changedAt()} ${stopped.toSorted()}`;
     const listed =
-      this.#listed?.stamp === stamp && (system.hasOwnLists === true || !isDecisive)
+      this.#listed?.stamp === stamp && !isDecisive
         ? this.#listed
         : { stamp, pending: await system.list(stopped, signal) };
     this.#listed = signal.aborted ? undefined : listed;

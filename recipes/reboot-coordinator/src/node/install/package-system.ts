@@ -10,8 +10,6 @@ export interface Outcome {
 
 /** The part of an installer that differs between systems. */
 export interface PackageSystem {
-  /** Set if an installation brings only what the last `refresh` has found. Otherwise the list can change at any time. */
-  readonly hasOwnLists?: true;
   /** Asks the repositories for updates. @returns why that has failed. */
   refresh(signal: AbortSignal): Promise<string | undefined>;
   /** Returns when the files behind `list` last changed, in milliseconds since 1970; 0 if unknown. */
