@@ -152,7 +152,8 @@ test('the installed packages have no scripts, name their repository, and link on
   const installed = join(project, 'node_modules/lockstep');
   const own = filesIn(installed).filter((file) => !/node_modules\/(?!@lockstep\/)/.test(file));
   const read = (file: string) => readFileSync(join(installed, file), 'utf8');
-  const manifests = own.filter((file) => /(?<!dist\/cjs\/)package\.json$/.test(file));
+  // The package.json files in these folders only set the module type.
+  const manifests = own.filter((file) => /(?<!(dist\/cjs|cli\/bin)\/)package\.json$/.test(file));
   assert.equal(manifests.length, tarballs.length);
   for (const file of manifests) {
     const { scripts, workspaces, devDependencies, dependencies, homepage } = JSON.parse(read(file));
