@@ -70,6 +70,12 @@ export class Replicas {
     await this.#options.cluster.advanceUntil(() => this.isQuiet, recoverMsMax);
   }
 
+  /** Like {@link recover}, but doesn't wait for graceful shutdowns, which last as long as their backlog. */
+  async recoverFromFaults(): Promise<void> {
+    const isOver = (): boolean => !touches(this.faults, this.now, this.now);
+    await this.#options.cluster.advanceUntil(isOver, recoverMsMax);
+  }
+
   /** Lets something happen that ordinary services meet. Returns its name. */
   async happen(): Promise<string> {
     const { cluster, random } = this.#options;

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { warningsOf } from '../../../test/support/warnings.ts';
 import {
   contendForMutex,
   contendForPermits,
@@ -32,4 +33,10 @@ test('acquireAll does not deadlock with many clients', async (t) => {
 test('requests of a service get their locks while replicas are suspended, killed and replaced', async (t) => {
   const { finished } = await contendInService(t, 2);
   assert.ok(finished > 40, `${finished} requests`);
+});
+
+test('a lock convoy clears while a replica spends minutes shutting down gracefully', async (t) => {
+  warningsOf(t);
+  const { deadlocks } = await contendInService(t, 155_879_183);
+  assert.ok(deadlocks > 0, 'the convoy includes deadlocks');
 });

@@ -31,6 +31,8 @@ export class LockMonitor {
   /** When the client of a replica was closed. */
   readonly #closedAt = new Map<Replica, number>();
   deadlocks = 0;
+  /** How often a flow has entered or left a lock. */
+  transitions = 0;
   /** The number of waits of each replica. */
   readonly #waits = new Map<Replica, number>();
 
@@ -81,6 +83,7 @@ export class LockMonitor {
     const since = flow.waits?.since ?? this.#replicas.now;
     flow.waits = undefined;
     flow.holds.push(name);
+    this.transitions++;
     // Closing the client does not end the work before its time is over.
     const drainLeftMs = (): number =>
       lock.endedBy === 'close'
@@ -99,6 +102,7 @@ export class LockMonitor {
     }
     return () => {
       flow.holds.pop();
+      this.transitions++;
       this.#exclusion.get(name)?.leave(occupation);
     };
   }

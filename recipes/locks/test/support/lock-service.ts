@@ -4,7 +4,7 @@ import type { Lock, Lockable } from '@lockstep/locks';
 import { createTestCluster, type TestCluster } from '@lockstep/server/testing';
 import type { Ends } from '../../../../test/support/contest.ts';
 import { Random } from '../../../../test/support/random.ts';
-import { type Replica, Replicas } from '../../../../test/support/replicas.ts';
+import { drainMs, type Replica, Replicas } from '../../../../test/support/replicas.ts';
 import { present, type Version } from '../../../../test/support/versions.ts';
 import { type Flow, LockMonitor } from './lock-monitor.ts';
 
@@ -17,6 +17,9 @@ const rooms = { account: 1, cart: 1, invoice: 1, order: 1, prices: readers, uplo
 const workersPerPool = 2;
 /** A service refuses requests when it has so many. */
 const flowsMax = 10;
+const workMsMax = 15_000;
+/** A holder works in two stretches, and a closing client may wait out its drain period. */
+const stallMsMax = 2 * workMsMax + drainMs;
 
 export interface LockServiceCounts {
   readonly finished: number;
@@ -45,7 +48,7 @@ class LockService {
   readonly replicas: Replicas;
   readonly monitor: LockMonitor;
   finished = 0;
-  isOpen = true;
+  #isOpen = true;
   /** Whether some requests take locks in any order, which is a fault of the service. */
   readonly #isCareless: boolean;
   readonly #pools = new Map<Replica, Pool>();
@@ -94,7 +97,7 @@ class LockService {
     // Without a session, the locks of a client share one.
     const isShared = process.version === present && this.random.oneIn(2);
     let session = isShared ? undefined : await open();
-    while (this.isOpen && !replica.isStopping) {
+    while (this.#isOpen && !replica.isStopping) {
       await process.pause(this.random.below(6_000));
       if (process.version !== present && session?.lost.aborted) session = await open();
       if (this.monitor.of(replica).length >= flowsMax) continue;
@@ -181,7 +184,7 @@ class LockService {
 
   /** Most work is short, and some takes longer than the checks for deadlocks. */
   #workMs(): number {
-    return this.random.oneIn(8) ? this.random.below(15_000) : this.random.below(400);
+    return this.random.oneIn(8) ? this.random.below(workMsMax) : this.random.below(400);
   }
 
   /** Starts work that this flow does not await. */
@@ -200,6 +203,29 @@ class LockService {
     pool.workers++;
     for (let task = pool.tasks.shift(); task !== undefined; task = pool.tasks.shift()) await task();
     pool.workers--;
+  }
+
+  /**
+   * Stops accepting requests and waits for the backlog. A lock convoy can take minutes to clear,
+   * so the check is for progress rather than total time.
+   */
+  async drain(): Promise<void> {
+    const { cluster, monitor, replicas } = this;
+    this.#isOpen = false;
+    const pending = (): Flow[] =>
+      [...monitor.flows].filter(({ replica }) => !replica.process.isKilled);
+    const isDone = (): boolean => pending().length === 0 && replicas.isQuiet;
+    try {
+      while (!isDone()) {
+        const before = monitor.transitions;
+        await cluster.advanceUntil(() => isDone() || monitor.transitions > before, stallMsMax);
+      }
+    } catch (cause) {
+      const stuck = pending().map(
+        ({ what, holds, waits }) => `${what} [${holds}] for ${waits?.lock}`,
+      );
+      throw new Error(`no progress for ${stallMsMax} ms; waiting: ${stuck.join(', ')}`, { cause });
+    }
   }
 
   verify(): void {
@@ -247,14 +273,8 @@ export async function contendInService(
     await cluster.advance(service.random.below(15_000));
     service.verify();
   }
-  await replicas.recover();
-  service.isOpen = false;
-  const isIdle = (): boolean => [...monitor.flows].every(({ replica }) => replica.process.isKilled);
-  await cluster.advanceUntil(isIdle, 300_000).catch((cause: unknown) => {
-    const left = [...monitor.flows].filter(({ replica }) => !replica.process.isKilled);
-    const shown = left.map(({ what, holds, waits }) => `${what} [${holds}] for ${waits?.lock}`);
-    throw new Error(`these wait for ever: ${shown.join(', ')}`, { cause });
-  });
+  await replicas.recoverFromFaults();
+  await service.drain();
   service.verify();
   return { finished: service.finished, deadlocks: monitor.deadlocks };
 }
