@@ -9,6 +9,11 @@ test('jobs keep their promises while replicas are suspended, killed and replaced
   assert.ok(runs > 30 && states > 4, `${runs} runs, ${states} states`);
 });
 
+test('runs that a hung task blocks after its host wakes from sleep are reported as missed', async (t) => {
+  const { missed } = await contendForJobs(t, 455_879_212);
+  assert.ok(missed > 0);
+});
+
 // More seeds: npm run sim -- --world jobs.
 test('each scheduled time has one true result through deploys, crashes and restores', async () => {
   for (const seed of [1, 2, 3]) assert.ok(((await jobDays(seed)).succeeded ?? 0) > 0);

@@ -38,6 +38,8 @@ export interface ObservedRun {
   wasLeading?: boolean;
   /** Whether the task never returns. It counts as ended when its term has. */
   hangs?: true;
+  /** When a hung run had used up `givenUpMs`, which excludes the time that its host was asleep. */
+  givenUpAt?: number;
 }
 
 interface Report {
@@ -97,6 +99,9 @@ export class JobMonitor {
 
   hangs(run: ObservedRun): void {
     run.hangs = true;
+    run.process.after(this.rules.givenUpMs, () => {
+      run.givenUpAt = this.#replicas.now;
+    });
     run.term.lost.addEventListener('abort', () => {
       this.ended(run, 'failed');
       const { now, faults } = this.#replicas;
@@ -324,11 +329,11 @@ export class JobMonitor {
 
   /** Returns the time in which a leader could have started a run. */
   #freeMs(from: number, to: number): number {
-    const busy = this.runs.map(({ beganAt, endedAt, process, hangs }) => {
+    const busy = this.runs.map(({ beganAt, endedAt, process, hangs, givenUpAt }) => {
       const killedAt = process.killedAt ?? Number.POSITIVE_INFINITY;
       // A task that outlives its lease holds other runs back, until it is given up.
-      const givenUpAt = hangs ? Math.min(beganAt + this.rules.givenUpMs, killedAt) : beganAt;
-      return { from: beganAt, to: Math.max(endedAt ?? killedAt, givenUpAt) };
+      const blocksUntil = hangs ? (givenUpAt ?? killedAt) : beganAt;
+      return { from: beganAt, to: Math.max(endedAt ?? killedAt, blocksUntil) };
     });
     return outsideMs([...this.#replicas.obstacles, ...busy], from, to);
   }
