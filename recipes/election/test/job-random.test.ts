@@ -14,6 +14,11 @@ test('runs that a hung task blocks after its host wakes from sleep are reported 
   assert.ok(missed > 0);
 });
 
+test('the status of a job may show a skipped run just before the leader reports it', async (t) => {
+  const { missed, states } = await contendForJobs(t, 455_879_547);
+  assert.ok(missed > 0 && states > 0, `${missed} missed, ${states} states`);
+});
+
 // More seeds: npm run sim -- --world jobs.
 test('each scheduled time has one true result through deploys, crashes and restores', async () => {
   for (const seed of [1, 2, 3]) assert.ok(((await jobDays(seed)).succeeded ?? 0) > 0);

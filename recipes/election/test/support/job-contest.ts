@@ -14,7 +14,7 @@ import type { NodeProcess } from '../../../../test/support/node-process.ts';
 import { Random } from '../../../../test/support/random.ts';
 import { type Replica, Replicas } from '../../../../test/support/replicas.ts';
 import { present, type Version } from '../../../../test/support/versions.ts';
-import { JobMonitor, type JobRules } from './job-monitor.ts';
+import { JobMonitor, type JobRules, promptMs } from './job-monitor.ts';
 
 const ttlSeconds = 5;
 /** The maximum duration of a run. */
@@ -216,6 +216,8 @@ export async function contendForJobs(
   // Now the jobs run as if nothing had happened.
   await cluster.advance(5 * intervalMs);
   states += await contest.checkStates();
+  // Reports that were in flight during the last reading arrive.
+  await cluster.advance(promptMs);
   contest.verify();
   const reports = contest.monitors.flatMap((monitor) => monitor.reports);
   return {

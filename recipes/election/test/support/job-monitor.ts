@@ -50,8 +50,16 @@ interface Report {
   readonly at: number;
 }
 
+/** A job's next run time, as read from the store. */
+interface NextRunReading {
+  readonly at: number;
+  readonly nextAt: number | undefined;
+  /** The time on which the schedule was based, unless later runs had been missed. */
+  readonly ranAt: number;
+}
+
 /** The time in which a leader without faults starts a run or records its end. */
-const promptMs = 1_500;
+export const promptMs = 1_500;
 
 /** Compares the runs, reports and states of a job with what the guide promises. */
 export class JobMonitor {
@@ -62,6 +70,7 @@ export class JobMonitor {
   readonly requested = new Set<number>();
   /** What the monitor noticed during the simulation. The product would catch an error in the task. */
   readonly violations: string[] = [];
+  readonly #readings: NextRunReading[] = [];
   readonly #replicas: Pick<Replicas, 'obstacles' | 'faults' | 'now'>;
 
   constructor(rules: JobRules, replicas: Pick<Replicas, 'obstacles' | 'faults' | 'now'>) {
@@ -153,10 +162,22 @@ export class JobMonitor {
     assert.equal(lastRun.isRequested, !this.#scheduled.includes(run), what);
     assert.ok(this.#statesOf(run).includes(lastRun.state), `${what} is ${lastRun.state}`);
     const last = this.#scheduled.at(-1) ?? run;
-    const ran = isCron ? run.scheduledAt - (run.scheduledAt % everyMs) : last.startedAt;
+    const ranAt = isCron ? run.scheduledAt - (run.scheduledAt % everyMs) : last.startedAt;
+    this.#readings.push({ at: this.#replicas.now, nextAt: nextAt?.getTime(), ranAt });
+  }
+
+  /** Checked in hindsight, because a leader records a missed run just before it reports it. */
+  *#nextRunFaults(): Generator<string> {
     const missed = this.reports.filter(({ wasStarted }) => !wasStarted);
-    const next = Math.max(ran, ...missed.map(({ scheduledAt }) => scheduledAt));
-    assert.equal(nextAt?.getTime(), next + everyMs, what);
+    for (const { at, nextAt, ranAt } of this.#readings) {
+      const expectedBy = (time: number): number => {
+        const known = missed.filter((report) => report.at < time);
+        return Math.max(ranAt, ...known.map(({ scheduledAt }) => scheduledAt)) + this.rules.everyMs;
+      };
+      if (nextAt === expectedBy(at) || nextAt === expectedBy(at + promptMs)) continue;
+      const found = nextAt === undefined ? 'missing' : shown(nextAt);
+      yield `at ${shown(at)}, the next run was ${found} instead of ${shown(expectedBy(at))}`;
+    }
   }
 
   #statesOf(run: ObservedRun): readonly string[] {
@@ -174,6 +195,7 @@ export class JobMonitor {
       ...this.violations,
       ...this.#orderFaults(),
       ...this.#reportFaults(),
+      ...this.#nextRunFaults(),
       ...(isCron ? this.#cronFaults() : this.#periodFaults()),
     ];
     return found.map((fault) => `${name} (missed: ${missed}): ${fault}`);
