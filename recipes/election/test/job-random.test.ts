@@ -19,6 +19,11 @@ test('the status of a job may show a skipped run just before the leader reports 
   assert.ok(missed > 0 && states > 0, `${missed} missed, ${states} states`);
 });
 
+test('a slow run and a manual run each cause a periodic job to skip one period', async (t) => {
+  const { missed } = await contendForJobs(t, 465_879_293);
+  assert.ok(missed >= 2, `${missed} missed`);
+});
+
 // More seeds: npm run sim -- --world jobs.
 test('each scheduled time has one true result through deploys, crashes and restores', async () => {
   for (const seed of [1, 2, 3]) assert.ok(((await jobDays(seed)).succeeded ?? 0) > 0);

@@ -333,7 +333,10 @@ export class JobMonitor {
       const nextAt = next?.beganAt ?? this.#replicas.now;
       const gap = `after run ${run.number} at ${shown(run.beganAt)}`;
       const dueAt = run.startedAt - run.process.aheadMs + everyMs;
-      const allowedMs = promptMs + clockDifferenceMs + (missed === 'skip' ? everyMs : 0);
+      // With `skip`, this run and each manual run after it can cause a period to be skipped.
+      const inGap = this.runs.filter(({ beganAt }) => beganAt >= run.beganAt && beganAt < nextAt);
+      const skippedMs = missed === 'skip' ? inGap.length * everyMs : 0;
+      const allowedMs = promptMs + clockDifferenceMs + skippedMs;
       const freeMs = this.#freeMs(dueAt, nextAt);
       if (freeMs > allowedMs) yield `${gap}, a leader did nothing for ${freeMs} ms`;
       if (next === undefined) continue;
