@@ -178,15 +178,18 @@ export function createWith(
   const { identity } = options;
   const { snapshot, machine } = state;
   const files = new SnapshotFiles(disk, identity);
+  // An open log keeps preparing its next segment, which could replace a file that the caller restores after an error.
+  let abandon: ((error: Error) => void) | undefined;
   const step =
     (next: () => void): Done =>
     (error) =>
-      error === undefined ? next() : ready(error);
+      error === undefined ? next() : (abandon ?? ready)(error);
   const log = () => {
-    const { segmentBytes, monotonicMs, walFailed: onFailure } = options;
-    const settings = { segmentBytes, monotonicMs, onFailure };
-    createWal(disk, identity, settings, (error, wal) => {
+    const { segmentBytes, monotonicMs, walFailed } = options;
+    const onFailure = (error: Error): void => (abandon ?? walFailed)(error);
+    createWal(disk, identity, { segmentBytes, monotonicMs, onFailure }, (error, wal) => {
       if (error !== undefined || wal === undefined) return ready(error);
+      abandon = (failure) => wal.close(() => ready(failure));
       const hardState = { term: snapshot.term, vote: '', commit: snapshot.index };
       const place = snapshot.index === 0 ? undefined : snapshot;
       wal.append({ entries: [], hardState, snapshot: place }, () => complete(wal, hardState));
@@ -205,7 +208,10 @@ export function createWith(
     writeDataDirectory(
       disk,
       { identity, complete: true },
-      step(() => ready(undefined, recovered)),
+      step(() => {
+        abandon = undefined;
+        ready(undefined, recovered);
+      }),
     );
   };
   saveMachine(files, { snapshot, machine }, step(log));

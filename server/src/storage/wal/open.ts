@@ -1,6 +1,6 @@
 import type { Entry, HardState } from '../../core/raft/types.ts';
 import type { Disk, Done } from '../../ports.ts';
-import { CorruptionError, DataDirectoryError } from '../errors.ts';
+import { asError, CorruptionError, DataDirectoryError } from '../errors.ts';
 import type { StorageIdentity } from '../identity.ts';
 import type { LogPoint } from './batch.ts';
 import { type Recovery, recoverLog } from './recovery.ts';
@@ -45,7 +45,8 @@ export function createWal(
     }
     const { file, sequence } = first;
     let started = false;
-    const onFailure = (error: Error) => (started ? options.onFailure(error) : ready(error));
+    const onFailure = (error: Error): void =>
+      started ? options.onFailure(error) : wal.close(() => ready(error));
     const wal = new Wal(
       disk,
       identity,
@@ -89,7 +90,8 @@ export function openWal(
       return;
     }
     let started = false;
-    const onFailure = (failure: Error) => (started ? options.onFailure(failure) : ready(failure));
+    const onFailure = (failure: Error): void =>
+      started ? options.onFailure(failure) : wal.close(() => ready(failure));
     const wal = new Wal(
       disk,
       identity,
@@ -146,7 +148,11 @@ function repair(disk: Disk, recovery: Recovery, done: Done) {
   const { end, contentEnd, leftovers } = recovery;
   const file = disk.open(segmentName(end.sequence), 'write');
   const removeAndSync = () => {
-    for (const name of leftovers) disk.remove(name);
+    try {
+      for (const name of leftovers) disk.remove(name);
+    } catch (thrown) {
+      return done(asError(thrown));
+    }
     disk.syncDirectory(done);
   };
   // Sync even if the log ended cleanly: the data may only have been in the page cache.
