@@ -121,18 +121,16 @@ export class DiskFaults {
     });
   }
 
-  /** Returns true if all other members follow the same leader and have all entries of `host`. */
-  #isSpare(host: SimHost): boolean {
-    const { hosts, leader } = this.#cluster;
-    const { term, lastIndex } = host.member?.raft ?? { term: 0, lastIndex: 0 };
-    const lastTerm = host.member?.raft.termAt(lastIndex);
-    // A learner that is behind may still take itself for a voter.
-    const { voters = [], learners = [] } = leader?.member?.raft.membership ?? {};
-    return hosts
-      .filter((one) => one !== host && [...voters, ...learners].includes(one.memberId))
-      .every(
-        ({ member }) => member?.raft.term === term && member.raft.termAt(lastIndex) === lastTerm,
-      );
+  /**
+   * Returns true if the term and the entries of `host` are durable on all other members. Having them in memory is not
+   * enough: a member that crashes before its sync would forget them too.
+   */
+  #isSpare({ member, memberId }: SimHost): boolean {
+    const leader = this.#cluster.leader?.member?.raft;
+    if (leader?.progress === undefined || member?.raft.term !== leader.term) return false;
+    return [...leader.progress].every(
+      ([id, { match }]) => id === memberId || match >= member.raft.lastIndex,
+    );
   }
 
   heal(): void {

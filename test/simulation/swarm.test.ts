@@ -49,3 +49,8 @@ describe('fixed seeds pass all checks', () => {
     },
   );
 });
+
+// In this seed, a member has the leader's term only in memory, and its next sync fails.
+test('a disk is not rolled back until its term and entries are durable on the other members', () => {
+  assert.doesNotThrow(() => simulate(planOf(5_550_156)));
+});

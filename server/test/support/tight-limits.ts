@@ -9,7 +9,7 @@ export const tightLimits = {
   raft: {
     electionTicks: 10,
     heartbeatTicks: 1,
-    // So that candidates meet in one term.
+    // Makes candidates compete for the same term, but disables the protection against votes lost in a disk rollback.
     termStepMax: 1,
     preVote: true,
     checkQuorum: true,
