@@ -178,21 +178,20 @@ export function createWith(
   const { identity } = options;
   const { snapshot, machine } = state;
   const files = new SnapshotFiles(disk, identity);
-  // An open log keeps preparing its next segment, which could replace a file that the caller restores after an error.
-  let abandon: ((error: Error) => void) | undefined;
   const step =
     (next: () => void): Done =>
     (error) =>
-      error === undefined ? next() : (abandon ?? ready)(error);
+      error === undefined ? next() : ready(error);
   const log = () => {
-    const { segmentBytes, monotonicMs, walFailed } = options;
-    const onFailure = (error: Error): void => (abandon ?? walFailed)(error);
+    const { segmentBytes, monotonicMs, walFailed: onFailure } = options;
     createWal(disk, identity, { segmentBytes, monotonicMs, onFailure }, (error, wal) => {
       if (error !== undefined || wal === undefined) return ready(error);
-      abandon = (failure) => wal.close(() => ready(failure));
       const hardState = { term: snapshot.term, vote: '', commit: snapshot.index };
       const place = snapshot.index === 0 ? undefined : snapshot;
-      wal.append({ entries: [], hardState, snapshot: place }, () => complete(wal, hardState));
+      wal.appendOrClose(
+        { entries: [], hardState, snapshot: place },
+        step(() => complete(wal, hardState)),
+      );
     });
   };
   const complete = (wal: Wal, hardState: RaftRecovery['hardState']) => {
@@ -205,13 +204,8 @@ export function createWith(
       snapshotBytes: 0,
       warnings: [],
     };
-    writeDataDirectory(
-      disk,
-      { identity, complete: true },
-      step(() => {
-        abandon = undefined;
-        ready(undefined, recovered);
-      }),
+    writeDataDirectory(disk, { identity, complete: true }, (error) =>
+      error === undefined ? ready(undefined, recovered) : wal.close(() => ready(error)),
     );
   };
   saveMachine(files, { snapshot, machine }, step(log));

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { openDirectory } from '../../src/member/bootstrap.ts';
 import { SimDisk } from '../../testing/sim-disk.ts';
+import { Scheduler } from '../support/scheduler.ts';
 
 const identity = {
   clusterId: '1',
@@ -10,15 +11,13 @@ const identity = {
   name: 'a',
 };
 
-/** A disk whose operations complete one at a time, when the test takes them from `pending`. */
 function steppedDisk() {
-  const pending: (() => void)[] = [];
-  const disk = new SimDisk({ seed: 1, schedule: (_, run) => void pending.push(run) });
-  return { disk, pending };
+  const scheduler = new Scheduler();
+  return { disk: new SimDisk({ seed: 1, schedule: scheduler.schedule }), scheduler };
 }
 
 /** Opens the directory, and returns each reported result with the number of operations still in flight. */
-function open({ disk, pending }: ReturnType<typeof steppedDisk>, beforeStep = (_: number) => {}) {
+function open({ disk, scheduler }: ReturnType<typeof steppedDisk>, beforeStep = (_: number) => {}) {
   const results: { error: Error | undefined; inFlight: number }[] = [];
   const options = {
     identity,
@@ -30,12 +29,12 @@ function open({ disk, pending }: ReturnType<typeof steppedDisk>, beforeStep = (_
     walFailed: () => {},
   };
   openDirectory(disk, options, (error, recovered) => {
-    results.push({ error, inFlight: pending.length });
+    results.push({ error, inFlight: scheduler.pending });
     recovered?.wal.close();
   });
-  for (let step = 0; pending.length > 0; step++) {
+  for (let step = 0; scheduler.pending > 0; step++) {
     beforeStep(step);
-    pending.shift()?.();
+    scheduler.step();
   }
   return results;
 }

@@ -8,6 +8,10 @@ export class Scheduler {
     return this.#now;
   }
 
+  get pending(): number {
+    return this.#due.length;
+  }
+
   readonly schedule = (delayMs: number, run: () => void): void => {
     this.#count++;
     this.#due.push({ at: this.#now + delayMs, number: this.#count, run });

@@ -1,6 +1,6 @@
 import type { Entry, HardState } from '../../core/raft/types.ts';
 import type { Disk, Done } from '../../ports.ts';
-import { asError, CorruptionError, DataDirectoryError } from '../errors.ts';
+import { CorruptionError, DataDirectoryError } from '../errors.ts';
 import type { StorageIdentity } from '../identity.ts';
 import type { LogPoint } from './batch.ts';
 import { type Recovery, recoverLog } from './recovery.ts';
@@ -44,25 +44,16 @@ export function createWal(
       return;
     }
     const { file, sequence } = first;
-    let started = false;
-    const onFailure = (error: Error): void =>
-      started ? options.onFailure(error) : wal.close(() => ready(error));
-    const wal = new Wal(
-      disk,
-      identity,
-      { ...options, onFailure },
-      {
-        active: { sequence, indexMin: Infinity, indexMax: 0, file, size: file.size(), end: 0 },
-        older: [],
-        prepared: undefined,
-        hardState: noState,
-        last: { index: 0, term: 0 },
-      },
-    );
-    wal.append({ entries: [], hardState: noState }, () => {
-      started = true;
-      ready(undefined, wal);
+    const wal = new Wal(disk, identity, options, {
+      active: { sequence, indexMin: Infinity, indexMax: 0, file, size: file.size(), end: 0 },
+      older: [],
+      prepared: undefined,
+      hardState: noState,
+      last: { index: 0, term: 0 },
     });
+    wal.appendOrClose({ entries: [], hardState: noState }, (error) =>
+      error === undefined ? ready(undefined, wal) : ready(error),
+    );
   });
   filler.prepare(1);
 }
@@ -89,21 +80,13 @@ export function openWal(
       ready(error);
       return;
     }
-    let started = false;
-    const onFailure = (failure: Error): void =>
-      started ? options.onFailure(failure) : wal.close(() => ready(failure));
-    const wal = new Wal(
-      disk,
-      identity,
-      { ...options, onFailure },
-      {
-        active: { ...lastSegmentOf(recovery), file: opened, size: opened.size() },
-        older: recovery.segments.slice(0, -1),
-        prepared: preparedOf(disk, recovery),
-        hardState: recovery.hardState,
-        last: lastOf(recovery),
-      },
-    );
+    const wal = new Wal(disk, identity, options, {
+      active: { ...lastSegmentOf(recovery), file: opened, size: opened.size() },
+      older: recovery.segments.slice(0, -1),
+      prepared: preparedOf(disk, recovery),
+      hardState: recovery.hardState,
+      last: lastOf(recovery),
+    });
     const recovered = {
       wal,
       hardState: withCommitUpTo(
@@ -115,10 +98,9 @@ export function openWal(
       discarded: entries === undefined,
     };
     const write = { entries: [], snapshot: entries === undefined ? snapshot : undefined };
-    wal.append(write, () => {
-      started = true;
-      ready(undefined, recovered);
-    });
+    wal.appendOrClose(write, (failure) =>
+      failure === undefined ? ready(undefined, recovered) : ready(failure),
+    );
   });
 }
 
@@ -147,16 +129,9 @@ function entriesAfter(disk: Disk, recovery: Recovery, snapshot: LogPoint): Entry
 function repair(disk: Disk, recovery: Recovery, done: Done) {
   const { end, contentEnd, leftovers } = recovery;
   const file = disk.open(segmentName(end.sequence), 'write');
-  const removeAndSync = () => {
-    try {
-      for (const name of leftovers) disk.remove(name);
-    } catch (thrown) {
-      return done(asError(thrown));
-    }
-    disk.syncDirectory(done);
-  };
   // Sync even if the log ended cleanly: the data may only have been in the page cache.
-  const sync = () => file.sync((error) => (error === undefined ? removeAndSync() : done(error)));
+  const sync = () =>
+    file.sync((error) => (error === undefined ? disk.removeAll(leftovers, done) : done(error)));
   if (contentEnd === end.offset) sync();
   else {
     const zeros = new Uint8Array(contentEnd - end.offset);

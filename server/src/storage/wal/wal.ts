@@ -1,7 +1,7 @@
 import { assert } from '../../core/base/assert.ts';
 import type { Entry, HardState } from '../../core/raft/types.ts';
 import { doubling, Histogram, type HistogramReading } from '../../metrics/histogram.ts';
-import type { Disk, DiskFile } from '../../ports.ts';
+import type { Disk, DiskFile, Done } from '../../ports.ts';
 import { type DiskRoom, measureRoom } from '../disk-room.ts';
 import { frameBytes } from '../frame.ts';
 import type { StorageIdentity } from '../identity.ts';
@@ -68,7 +68,7 @@ export class Wal {
   readonly #seed: number;
   readonly #segmentBytes: number;
   readonly #batchBytesMax: number;
-  readonly #onFailure: (error: Error) => void;
+  #onFailure: (error: Error) => void;
   readonly #filler: SegmentFiller;
   readonly #monotonicMs: (() => number) | undefined;
   readonly #writeSeconds = new Histogram(writeSeconds);
@@ -206,6 +206,19 @@ export class Wal {
     }
     newest.onDurable.push(durable);
     this.#startNext(blockingMsMax);
+  }
+
+  /**
+   * Appends during startup, before anyone can handle `onFailure`. If the write fails, the log is closed before `done`
+   * gets the error: an open log keeps preparing its next segment, which could replace a file that the caller restores.
+   */
+  appendOrClose(write: WalWrite, done: Done): void {
+    const onFailure = this.#onFailure;
+    this.#onFailure = (error) => this.close(() => done(error));
+    this.append(write, () => {
+      this.#onFailure = onFailure;
+      done();
+    });
   }
 
   /** Returns whether a file has an entry up to `index`, or will get one. */
