@@ -334,3 +334,39 @@ test('unsynced writes of a killed process are durable before the log opens', () 
     assert.deepEqual(bench.open().entries, entries);
   }
 });
+
+test('a failed write while opening the log is reported after all disk activity has stopped', () => {
+  const bench = new Bench();
+  bench.create().close();
+  // The log has to prepare its next segment, and to record a snapshot that is ahead of it.
+  bench.disk.remove('wal-0000000000000002.log');
+  bench.disk.failNext('write', /^wal-0*1\.log$/);
+  const snapshot = { index: 9, term: 2 };
+  const options = { segmentBytes: 4 * 1024 * 1024, onFailure: unexpected, snapshot };
+  const results: string[] = [];
+  openWal(bench.disk, testIdentity, options, (error) => {
+    results.push(`${error?.cause}, ${bench.scheduler.pending} in flight`);
+  });
+  bench.scheduler.settle();
+  assert.equal(results.length, 1);
+  assert.match(String(results[0]), /write failed, 0 in flight$/);
+});
+
+test('a prepared segment that cannot be opened at startup is prepared again when it is needed', (t) => {
+  const bench = new Bench();
+  bench.create().close();
+  const open = bench.disk.open.bind(bench.disk);
+  const failing = t.mock.method(bench.disk, 'open', (...[name, mode]: Parameters<typeof open>) => {
+    if (/^wal-0*2\.log$/.test(name) && mode === 'write') throw new Error('too many open files');
+    return open(name, mode);
+  });
+  const { wal } = bench.open();
+  assert.match(String(wal.warning), /too many open files/);
+  failing.mock.restore();
+
+  const entries = Array.from({ length: 150 }, (_, at) => entryOf(at + 1));
+  bench.append(wal, entries);
+  assert.equal(wal.warning, undefined);
+  wal.close();
+  assert.deepEqual(bench.open().entries, entries);
+});

@@ -47,7 +47,7 @@ export function createWal(
     const wal = new Wal(disk, identity, options, {
       active: { sequence, indexMin: Infinity, indexMax: 0, file, size: file.size(), end: 0 },
       older: [],
-      prepared: undefined,
+      nextPrepared: false,
       hardState: noState,
       last: { index: 0, term: 0 },
     });
@@ -83,7 +83,7 @@ export function openWal(
     const wal = new Wal(disk, identity, options, {
       active: { ...lastSegmentOf(recovery), file: opened, size: opened.size() },
       older: recovery.segments.slice(0, -1),
-      prepared: preparedOf(disk, recovery),
+      nextPrepared: recovery.nextPrepared,
       hardState: recovery.hardState,
       last: lastOf(recovery),
     });
@@ -144,12 +144,6 @@ function lastSegmentOf(recovery: Recovery) {
   const { sequence, offset } = recovery.end;
   const { indexMin = Infinity, indexMax = 0 } = recovery.segments.at(-1) ?? {};
   return { sequence, indexMin, indexMax, end: offset };
-}
-
-function preparedOf(disk: Disk, recovery: Recovery) {
-  if (!recovery.nextPrepared) return undefined;
-  const sequence = recovery.end.sequence + 1;
-  return { sequence, file: disk.open(segmentName(sequence), 'write') };
 }
 
 function lastOf(recovery: Recovery): LogPoint {

@@ -8,7 +8,7 @@ const slicesPerSync = 8;
 const fillerSuffix = '.tmp';
 const zeros = new Uint8Array(sliceBytes);
 
-export interface PreparedSegment {
+interface PreparedSegment {
   readonly sequence: number;
   readonly file: DiskFile;
 }
@@ -54,9 +54,13 @@ export class SegmentFiller {
     return this.#filling;
   }
 
-  /** Uses a segment that was prepared before a restart. */
-  adopt(prepared: PreparedSegment): void {
-    this.#ready = prepared;
+  /** Uses a segment that is already on disk. If it can't be opened, that counts as a failed preparation. */
+  adopt(sequence: number): void {
+    try {
+      this.#ready = { sequence, file: this.#disk.open(segmentName(sequence), 'write') };
+    } catch (thrown) {
+      this.#failure = asError(thrown);
+    }
   }
 
   take(): PreparedSegment | undefined {
@@ -119,12 +123,8 @@ export class SegmentFiller {
     const name = segmentName(sequence);
     this.#disk.publish(name + fillerSuffix, name, (publishError) => {
       if (publishError !== undefined || this.#closed) return this.#finish(publishError);
-      try {
-        this.#ready = { sequence, file: this.#disk.open(name, 'write') };
-      } catch (thrown) {
-        return this.#finish(asError(thrown));
-      }
-      this.#finish(undefined);
+      this.adopt(sequence);
+      this.#finish(this.#failure);
     });
   }
 

@@ -9,7 +9,7 @@ import { Batch, type LogPoint } from './batch.ts';
 import { checksumSeed, type Position } from './record.ts';
 import type { SegmentInfo } from './recovery.ts';
 import { segmentHeaderBytes, segmentName } from './segment.ts';
-import { type PreparedSegment, SegmentFiller } from './segment-filler.ts';
+import { SegmentFiller } from './segment-filler.ts';
 
 export interface WalOptions {
   /** Size of a segment file if the disk is large enough; default 64 MiB. */
@@ -41,7 +41,7 @@ export interface ActiveSegment extends SegmentInfo {
 export interface WalStart {
   readonly active: ActiveSegment;
   readonly older: readonly SegmentInfo[];
-  readonly prepared: PreparedSegment | undefined;
+  readonly nextPrepared: boolean;
   readonly hardState: HardState;
   readonly last: LogPoint;
 }
@@ -137,7 +137,7 @@ export class Wal {
     this.#durable = { sequence: active.sequence, offset: active.end };
     this.#appendedBytes = start.older.length * segmentBytes + active.end;
     this.#filler = new SegmentFiller(disk, segmentBytes, () => this.#fillerChanged());
-    if (start.prepared !== undefined) this.#filler.adopt(start.prepared);
+    if (start.nextPrepared) this.#filler.adopt(active.sequence + 1);
     else this.#filler.prepare(active.sequence + 1);
   }
 
