@@ -137,6 +137,34 @@ for (const [how, die, order] of [
   });
 }
 
+for (const [when, waitMs, isReleased] of [
+  ['once it is overdue', 6 * minuteMs, false],
+  ['once it is overdue and released', 6 * minuteMs, true],
+  ['after an early release', 2 * minuteMs, true],
+]) {
+  for (const [reboot, version] of [
+    ['into a newer update', 'v3'],
+    ['without an update', 'v2'],
+  ]) {
+    test(`removing a canary lost in a reboot ${reboot} ${when} blocks only ${version}`, async (t) => {
+      const { fleet, a, b } = await start(t, 'early');
+      await passV2(fleet, a, b);
+      Object.assign(a.habits, { installed: version, returns: false });
+      if (version === 'v2') await fleet.run(fleet.operator.now('a'));
+      await fleet.inState('a', 'rebooting');
+      await fleet.pass(waitMs);
+      if (isReleased) await fleet.run(fleet.operator.release('a', 'it is dead'));
+      await fleet.run(fleet.operator.decommission('a', 'replaced'));
+      await fleet.pass(minuteMs);
+      const { stoppedVersions = [] } = await fleet.status();
+      assert.deepEqual(
+        stoppedVersions.map((stopped) => stopped.version),
+        [version],
+      );
+    });
+  }
+}
+
 test('a green canary that leaves in an orderly way blames no update', async (t) => {
   const { fleet, a, b } = await start(t, 'web');
   await passV2(fleet, a, b);

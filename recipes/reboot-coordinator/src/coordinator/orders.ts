@@ -260,7 +260,7 @@ export class Orders {
         if (known === undefined) throw unknownHost(host);
         const at = clock.now();
         const failure = blame(known, { kind: 'released', isAlive }, { at, isPaused });
-        return { ...released(known, at, reason), failure };
+        return released(known, at, reason, failure);
       },
       { by: this.#by, ...call },
     );

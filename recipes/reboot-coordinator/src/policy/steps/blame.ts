@@ -114,7 +114,7 @@ function afterRelease(host: RegisteredHost, isAlive: boolean, at: number): Blame
 /** Without this failure, the next host would become the canary for the same update. */
 function afterRemoval(host: RegisteredHost, isAlive: boolean, at: number): Blame {
   const { id, name = id, trying, stoppedAt } = host;
-  if (trying === undefined) return undefined;
+  if (trying === undefined || isSlotBlamed(host)) return undefined;
   const unhealthy = `${name} left the fleet while unhealthy during its canary period`;
   if (trying.redSince !== undefined) return whileUnhealthy(host, unhealthy, at);
   // An agent that shut down gracefully was not killed by the update.
@@ -123,6 +123,11 @@ function afterRemoval(host: RegisteredHost, isAlive: boolean, at: number): Blame
   const what = isSilent ? 'stopped responding' : 'needed a reboot to recover';
   const reason = `${name} ${what} during its canary period and was removed`;
   return { id: `silent-${at}-${id}`, at, reason, ...updateOf(trying) };
+}
+
+/** Returns whether the failure of the host's current slot has already been blamed on an update. */
+export function isSlotBlamed({ phase }: RegisteredHost): boolean {
+  return isHolding(phase) && 'failure' in phase && phase.failure.version !== undefined;
 }
 
 function afterDowngrade({ id }: RegisteredHost, packages: readonly string[], at: number): Blame {

@@ -21,7 +21,7 @@ import {
 } from '../records/phases.ts';
 import type { BackendReport, Grant, Verdict } from '../records/records.ts';
 import { policyDefaults } from '../records/settings.ts';
-import { blame, type EventContext } from './blame.ts';
+import { blame, type EventContext, isSlotBlamed } from './blame.ts';
 import { type NewBoot, withCanaryPeriod, withUntested } from './canary-period.ts';
 import { unasked, withProof } from './health.ts';
 import { withClockRestarted, withClockResumed, withTimeLost, withVersion } from './healthy-time.ts';
@@ -335,13 +335,20 @@ function countedFailure(
 }
 
 /** Releases the slot by order of an operator. */
-export function released(host: RegisteredHost, at: number, reason: string): Step {
+export function released(
+  host: RegisteredHost,
+  at: number,
+  reason: string,
+  failure?: Step['failure'],
+): Step {
   const was = holding(host);
   const phase = { kind: 'idle', since: at, lastFailure: failureOf(was) } as const;
   // The host may still be drained, and its agent may be disconnected: let the agent undrain the host later.
   const isDrained = host.via === 'agent' || undefined;
-  const idle = withProof({ ...host, phase, isDrained }, { kind: 'unproven' });
-  return { host: idle, kind: 'released', reason, releases: was.slot, endsOrder: true };
+  // Otherwise, removing the host would also blame the update that it was testing before this slot.
+  const trying = failure !== undefined || isSlotBlamed(host) ? undefined : host.trying;
+  const idle = withProof({ ...host, phase, isDrained, trying }, { kind: 'unproven' });
+  return { host: idle, kind: 'released', reason, failure, releases: was.slot, endsOrder: true };
 }
 
 /** Returns the next phase with the same slot and request. */
