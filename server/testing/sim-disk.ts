@@ -50,6 +50,8 @@ interface Change {
 export class SimDisk implements Disk {
   readonly location: string;
   latencyMsMax: number;
+  /** @internal Added to every write and sync. A disk with extra latency is too slow for blocking writes. */
+  extraLatencyMs = 0;
   capacityBytes: number;
   readonly counts = { writes: 0, syncs: 0, directorySyncs: 0, writtenBytes: 0 };
   readonly #random: Random;
@@ -260,9 +262,10 @@ export class SimDisk implements Disk {
   }
 
   #later(run: () => void, blocks = false): void {
-    if (blocks) return run();
+    if (blocks && this.extraLatencyMs === 0) return run();
     const epoch = this.#epoch;
-    this.#schedule(this.latencyMsMax === 0 ? 0 : this.#random.below(this.latencyMsMax + 1), () => {
+    const latencyMs = this.latencyMsMax === 0 ? 0 : this.#random.below(this.latencyMsMax + 1);
+    this.#schedule(latencyMs + this.extraLatencyMs, () => {
       if (epoch === this.#epoch) run();
     });
   }

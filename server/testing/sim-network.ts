@@ -53,6 +53,8 @@ export class SimNetwork {
   readonly #connections = new Set<Connection>();
   /** Blocked directions, as "from>to". */
   readonly #cut = new Set<string>();
+  /** Blocked connections, as "caller>callee". */
+  readonly #firewalled = new Set<string>();
   /** Delayed frames by direction, as "from>to". */
   readonly #clogged = new Map<string, (() => void)[]>();
   #faults: NetworkFaults = { ...calmNetwork };
@@ -103,8 +105,19 @@ export class SimNetwork {
     this.#cut.add(`${from}>${to}`);
   }
 
+  /** Drops all frames on connections that `caller` opens to `callee`. Connections opened the other way still work. */
+  firewall(caller: string, callee: string): void {
+    this.calmSince = this.#time.now;
+    this.#firewalled.add(`${caller}>${callee}`);
+  }
+
+  #isFirewalled({ ends: [caller, callee] }: Connection): boolean {
+    return this.#firewalled.size > 0 && this.#firewalled.has(`${caller.address}>${callee.address}`);
+  }
+
   heal(): void {
     this.calmSince = this.#time.now;
+    this.#firewalled.clear();
     this.#cut.clear();
     for (const link of [...this.#clogged.keys()]) this.#unclog(link);
   }
@@ -202,7 +215,7 @@ export class SimNetwork {
   }
 
   #transmit(connection: Connection, side: 0 | 1, frame: Uint8Array): void {
-    if (!connection.open) return;
+    if (!connection.open || this.#isFirewalled(connection)) return;
     const { faults } = this;
     const random = this.#random;
     const from = connection.ends[side];

@@ -124,6 +124,8 @@ async function main(words: readonly string[]): Promise<number> {
     }
     if (command.type === 'swarm') return await runSwarm(command);
     if (command.type === 'world') return await runWorld(command);
+    if (command.type === 'availability')
+      return await (await import('./availability/run-matrix.ts')).runMatrix(command);
     return await runPlanted(command);
   } catch (error) {
     if (!(error instanceof OptionError)) throw error;

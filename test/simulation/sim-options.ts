@@ -37,6 +37,12 @@ export type SimCommand =
       readonly seeds: number;
       readonly minutes: number;
     }
+  | {
+      readonly type: 'availability';
+      readonly filters: readonly string[];
+      readonly first: number;
+      readonly seeds: number;
+    }
   | { readonly type: 'planted'; readonly names: readonly string[]; readonly workers: number };
 
 export class OptionError extends Error {
@@ -46,6 +52,7 @@ export class OptionError extends Error {
 export const usage = `npm run sim -- --seed N [--timeline FILE.html]      replay a seed and print its trace
 npm run sim -- --seeds COUNT | --minutes M [--from N]   run many seeds on all cores
 npm run sim -- --world ${worldNames.join('|')} --seeds COUNT | --minutes M [--from N]   run many seeds of locks, elections, fleets or gateways
+npm run sim -- --availability [WORD...] [--seeds COUNT] [--from N]   measure clients while a fault lasts, in cells whose names contain every word
 npm run sim -- --planted [NAME...]                      plant bugs in the production code and check that they are detected
 with --seed, --seeds and --minutes also:
   --without ${faultKinds.map(wordOf).join(',')}
@@ -72,6 +79,7 @@ const options = {
   clients: { type: 'string' },
   timeline: { type: 'string' },
   planted: { type: 'boolean' },
+  availability: { type: 'boolean' },
   world: { type: 'string' },
   workers: { type: 'string' },
 } as const;
@@ -83,6 +91,7 @@ const allowedWith: Readonly<Record<SimCommand['type'], readonly Name[]>> = {
   swarm: ['seeds', 'minutes', 'from', 'without', 'fault-phase', 'torment', 'clients', 'workers'],
   world: ['world', 'seeds', 'minutes', 'from'],
   planted: ['planted', 'workers'],
+  availability: ['availability', 'seeds', 'from'],
 };
 
 /**
@@ -96,7 +105,7 @@ export function parseSimOptions(words: readonly string[]): SimCommand {
     if (!allowedWith[type].includes(name)) throw new OptionError(misplaced(name, type));
   }
   const [stray] = positionals;
-  if (type !== 'planted' && stray !== undefined) {
+  if (type !== 'planted' && type !== 'availability' && stray !== undefined) {
     throw new OptionError(`unexpected argument "${stray}"; options begin with --`);
   }
   const number = (name: Name, least: number, most: number, otherwise: number): number => {
@@ -123,12 +132,20 @@ export function parseSimOptions(words: readonly string[]): SimCommand {
     seeds: number('seeds', 1, unbounded, byTime ? unbounded : seedsWithoutWords),
     minutes: number('minutes', 1, 100_000, 100_000),
   };
+  if (type === 'availability')
+    return {
+      type,
+      filters: positionals,
+      first: many.first,
+      seeds: number('seeds', 1, unbounded, 1),
+    };
   if (type === 'world') return { type, world: worldOf(values.world ?? ''), ...many };
   return { type, ...many, changes, workers };
 }
 
 function typeOf(values: Readonly<Partial<Record<Name, string | boolean>>>): SimCommand['type'] {
   if (values.planted === true) return 'planted';
+  if (values.availability === true) return 'availability';
   if (values.world !== undefined) return 'world';
   return values.seed === undefined ? 'swarm' : 'replay';
 }
@@ -163,6 +180,7 @@ const selectors: Readonly<Record<SimCommand['type'], string>> = {
   swarm: '--seeds or --minutes',
   world: '--world',
   planted: '--planted',
+  availability: '--availability',
 };
 
 function misplaced(name: Name, type: SimCommand['type']): string {

@@ -1,10 +1,11 @@
-import { Client, type ClientOptions, type Clock } from '@lockstep/client';
+import { Client, type ClientOptions, type Clock, type Dial } from '@lockstep/client';
 import { Random } from '../../../server/src/core/base/random.ts';
 import type { MemberStore } from '../../../server/src/member/store.ts';
 import type { AuthInfo } from '../../../server/src/store.ts';
 import { ClientNetwork } from '../../../server/testing/client-network.ts';
 import { ClusterClock } from '../../../server/testing/cluster-clock.ts';
 import {
+  type ClusterSettings,
   checked,
   clientAddressOf,
   configOf,
@@ -27,6 +28,7 @@ export interface EtcdWorldOptions {
   readonly revision: number;
   /** The password of root; undefined without authentication. */
   readonly password: string | undefined;
+  readonly settings?: ClusterSettings | undefined;
   readonly trace?: ((line: string) => void) | undefined;
 }
 
@@ -38,10 +40,14 @@ export class EtcdWorld {
   readonly random: Random;
   readonly members: readonly EtcdMember[];
   readonly clock: Clock;
+  readonly peers: SimNetwork;
   readonly #options: EtcdWorldOptions;
   readonly #time = new SimTime();
-  /** Something always waits for events inside the members: the gateways. */
-  readonly #pump = new Pump(this.#time, () => true);
+  /** A gateway always waits for events inside the members. */
+  readonly #pump = new Pump(
+    this.#time,
+    () => this.#addresses.length > 0 || this.members.some(({ host }) => host.isBusy),
+  );
   readonly #network: ClientNetwork;
   readonly #addresses: readonly string[];
   readonly #clients: Client[] = [];
@@ -50,14 +56,15 @@ export class EtcdWorld {
 
   private constructor(options: EtcdWorldOptions) {
     this.#options = options;
-    const { seed, members, gateways } = options;
+    const { seed, members, gateways, settings } = options;
     const random = new Random(seed);
     this.random = random;
     this.#restoreRandomBytes = seedRandomBytes(new Random(random.next()));
     const time = this.#time;
     this.clock = this.#newClock();
     const peers = new SimNetwork(time, new Random(random.next()));
-    const cluster = checked({ members, seed });
+    this.peers = peers;
+    const cluster = checked({ members, seed, settings });
     const names = memberNames(cluster);
     this.#addresses = Array.from({ length: gateways }, (_, at) => `gateway-${at + 1}.test:2379`);
     const addresses = [...names.map(clientAddressOf), ...this.#addresses];
@@ -162,14 +169,18 @@ export class EtcdWorld {
       .at(0);
   }
 
+  /** The endpoints are the gateways, but `dial` also reaches the members. */
+  clientOptions(): { endpoints: readonly string[]; dial: Dial; clock: Clock } {
+    return { endpoints: this.#addresses, dial: this.#network.dial, clock: this.#newClock() };
+  }
+
   /** Returns a client of the gateways, which prefers one of them. */
   client(gateway: number, options: ClientOptions = {}): Client {
     const { password } = this.#options;
     const [all, first] = [this.#addresses, gateway % this.#addresses.length];
     const client = new Client({
+      ...this.clientOptions(),
       endpoints: [...all.slice(first), ...all.slice(0, first)],
-      dial: this.#network.dial,
-      clock: this.#newClock(),
       ...(password === undefined ? {} : { auth: { name: 'root', password } }),
       ...options,
     });

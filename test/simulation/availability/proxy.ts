@@ -1,0 +1,47 @@
+import { HealthPages } from '../../../server/src/api/json/http/health-pages.ts';
+import type { EtcdMember } from '../gateways/etcd-member.ts';
+import type { EtcdWorld } from '../gateways/etcd-world.ts';
+
+/** As in the manual's HAProxy configuration, where the interval is also the timeout of a check. */
+const intervalMs = 500;
+const failuresToFall = 2;
+
+export type ProxyCheck = (world: EtcdWorld, member: EtcdMember) => Promise<boolean>;
+
+/** The kernel accepts connections for a frozen process too. */
+export const acceptsTcp: ProxyCheck = async (_world, { host }) => host.member !== undefined;
+
+export const isReady: ProxyCheck = async (world, { host, service }) => {
+  if (service === undefined) return false;
+  const timeout = world.pause(intervalMs).then(() => false);
+  if (host.isPaused) return timeout;
+  const answer = new HealthPages(service).answer({ path: '/readyz', query: '' });
+  return Promise.race([timeout, answer.then(({ status }) => status === 200)]);
+};
+
+/** A load balancer that stops sending new connections to a failing member, but keeps the open ones. */
+export class SimProxy {
+  readonly #world: EtcdWorld;
+  readonly #failures = new Map<EtcdMember, number>();
+
+  constructor(world: EtcdWorld, check: ProxyCheck) {
+    this.#world = world;
+    for (const member of world.members) void this.#monitor(member, check);
+  }
+
+  async #monitor(member: EtcdMember, check: ProxyCheck): Promise<never> {
+    for (;;) {
+      const passed = await check(this.#world, member);
+      this.#failures.set(member, passed ? 0 : (this.#failures.get(member) ?? 0) + 1);
+      await this.#world.pause(intervalMs);
+    }
+  }
+
+  /** Picks at random, which is how round robin looks to one of many clients. */
+  pick(preferred?: EtcdMember): EtcdMember | undefined {
+    const { members, random } = this.#world;
+    const up = members.filter((member) => (this.#failures.get(member) ?? 0) < failuresToFall);
+    if (preferred !== undefined && up.includes(preferred)) return preferred;
+    return up.length === 0 ? undefined : random.pick(up);
+  }
+}
