@@ -110,7 +110,10 @@ export interface HeartbeatParams {
   readonly clusterId: ClusterId;
   readonly memberId: MemberId;
   readonly revision: number;
+  /** Also false while the member is `unhealthy`. */
   readonly hasLeader: boolean;
+  /** Why the member cannot do its job, as in its status. Clients should look for another member [W-17]. */
+  readonly unhealthy?: string | undefined;
   /** Another id for the same cluster means that all members had lost their data: revisions started again. */
   readonly historyId?: string | undefined;
   /** The clusters whose backup was restored into this one, the latest first. */

@@ -1,4 +1,5 @@
 /** The interface between the service of a member and its store. A gateway runs the same methods. */
+import type { UnhealthyReason } from '@lockstep/client/internal/base';
 import type {
   Alarm,
   AlarmKind,
@@ -374,9 +375,6 @@ export interface WatchStream {
   close(): void;
 }
 
-/** Sent with the code `no_leader`, which clients treat as "unavailable": they retry or fail over. */
-export const noDataMessage = 'etcdserver: no leader; this member has no data yet';
-
 export interface StoreStatus {
   readonly clusterId: ClusterId;
   /** Undefined if the store does not identify its history. */
@@ -397,6 +395,8 @@ export interface StoreStatus {
   readonly isLearner: boolean;
   /** True if requests are refused, because the data contradicts that of other members. */
   readonly isCorrupt: boolean;
+  /** Undefined while the member can do its job. */
+  readonly unhealthy: UnhealthyReason | undefined;
   readonly revision: number;
   readonly term: number;
   readonly lastIndex: number;

@@ -1,5 +1,6 @@
 import { formatNotification, limits } from '@lockstep/client/protocol';
 import type { JsonApi } from '../src/api/json/json-api.ts';
+import { HealthNotices } from '../src/api/json/ws/health-notices.ts';
 import { ProtocolConnection } from '../src/api/json/ws/protocol-connection.ts';
 import { anyone } from '../src/service/caller.ts';
 import {
@@ -36,11 +37,13 @@ export class SimApi {
   readonly options: SimApiOptions;
   readonly #ends = new Set<SimSocket>();
   readonly #stopSweeping: () => void;
+  readonly #notices: HealthNotices;
   #sweeps = 0;
   #onEmpty: (() => void) | undefined;
 
   constructor(options: SimApiOptions) {
     this.options = options;
+    this.#notices = new HealthNotices(options.api);
     this.#stopSweeping = options.clock.every(sweepMs, () => this.#sweep());
   }
 
@@ -78,6 +81,7 @@ export class SimApi {
     const isHeartbeatDue = this.#sweeps % heartbeatSweeps === 0 && this.#ends.size > 0;
     const heartbeat = isHeartbeatDue ? this.#heartbeat() : undefined;
     for (const socket of [...this.#ends]) socket.sweep(heartbeat);
+    this.#notices.sweep(this.#ends);
   }
 }
 

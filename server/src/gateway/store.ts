@@ -316,6 +316,7 @@ export class UpstreamStore implements GatewayStore, UserStore {
       mayBeReplaced: ids?.mayBeReplaced === true,
       leaderId: leader === '0' ? undefined : leader,
       isLearner: false,
+      unhealthy: undefined,
       isCorrupt: alarms.some(({ alarm }) => alarm === 'corrupt'),
       lastIndex: Number(status?.raftIndex ?? 0n),
       committedIndex: Number(status?.raftIndex ?? 0n),

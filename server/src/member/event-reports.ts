@@ -1,3 +1,4 @@
+import { describeUnhealthy, type UnhealthyReason } from '@lockstep/client/internal/base';
 import type { Alarm } from '@lockstep/client/protocol';
 import type { MemberTable } from '../core/cluster/member-table.ts';
 import type { LostEntries } from '../core/raft/ready.ts';
@@ -53,6 +54,11 @@ export class EventReports {
     const leader = this.#nameOf(leaderId);
     const fields = { leader, leaderId, term };
     this.#report('leader_lost', `lost leader ${leader}; no leader is currently known`, fields);
+  }
+
+  healthChanged(reason: UnhealthyReason | undefined): void {
+    if (reason === undefined) this.#report('healthy', 'this member is healthy again');
+    else this.#report('unhealthy', `unhealthy: ${describeUnhealthy(reason)}`, { reason });
   }
 
   noLeader(seconds: number, problems: readonly string[]): void {

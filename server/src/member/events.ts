@@ -114,6 +114,15 @@ export const memberEventKinds = {
     meaning:
       'A Raft log write took 500 ms or longer. Fields: `ms`. Logged at most once every 100 heartbeats.',
   },
+  unhealthy: {
+    level: 'error',
+    meaning:
+      'This member cannot do its job, so it fails its health checks and clients move to other members. `reason` is `corrupt`, `disk_stalled`, `disk_full` or `no_quorum`.',
+  },
+  healthy: {
+    level: 'info',
+    meaning: 'This member has recovered after an `unhealthy` event.',
+  },
   erasure_postponed: {
     level: 'warn',
     meaning:

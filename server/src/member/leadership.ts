@@ -1,7 +1,6 @@
 import type { Machine } from '../core/machine.ts';
 import type { Raft } from '../core/raft/raft.ts';
 import { noMember } from '../core/raft/types.ts';
-import type { WatchHub } from '../core/watch/watch-hub.ts';
 import type { EventReports } from './event-reports.ts';
 import type { MemberOptions } from './options.ts';
 import type { Stage } from './peers/frame.ts';
@@ -13,7 +12,6 @@ interface Host {
   readonly raft: Raft;
   readonly machine: Machine;
   readonly links: Links;
-  readonly hub: WatchHub;
   readonly joined: boolean;
 }
 
@@ -57,13 +55,11 @@ export class Leadership {
     return this.#last === noMember ? 'starting' : 'leaderless';
   }
 
-  /** While there is no leader, closes all watches, including new ones: they could miss writes without notice. */
   tick(): void {
-    const { options, raft, hub } = this.#host;
+    const { options, raft } = this.#host;
     this.#leaderlessTicks = raft.leader === noMember ? this.#leaderlessTicks + 1 : 0;
     const ticks = this.#leaderlessTicks - 3 * options.raft.electionTicks;
     if (ticks < 0) return;
-    hub.endAll('no_leader');
     if (ticks % Math.ceil(reportAgainMs / options.tickMs) !== 0) return;
     const seconds = Math.round((this.#leaderlessTicks * options.tickMs) / 1000);
     this.#reports.noLeader(seconds, leaderlessReasons(this.#host, this.stage));

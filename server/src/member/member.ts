@@ -1,4 +1,4 @@
-import { noLeaderProblem } from '@lockstep/client/internal/base';
+import { describeUnhealthy, noLeaderProblem } from '@lockstep/client/internal/base';
 import type { ErrorCode, Once } from '@lockstep/client/protocol';
 import { InvariantError } from '../core/base/assert.ts';
 import { ClusterVersionError } from '../core/cluster/cluster-version.ts';
@@ -26,6 +26,8 @@ import { DiskErasure } from './disk-erasure.ts';
 import { DiskLosses } from './disk-losses.ts';
 import { EventReports } from './event-reports.ts';
 import { Failover } from './failover.ts';
+import { Health } from './health/health.ts';
+import { StepDown } from './health/step-down.ts';
 import { Leadership } from './leadership.ts';
 import { LogConflict } from './log-conflict.ts';
 import { highestForAll } from './membership/cluster-upgrade.ts';
@@ -75,6 +77,8 @@ export class Member {
   readonly snapshots: Snapshots;
   readonly background: BackgroundTasks;
   readonly leadership: Leadership;
+  readonly health: Health;
+  readonly #stepDown: StepDown = new StepDown(this);
   readonly membership: MembershipKeeper;
   readonly strangers: Strangers;
   readonly losses = new DiskLosses();
@@ -140,6 +144,7 @@ export class Member {
       { termStepMax, ...options.raft, id: options.memberId, seed: options.seed },
       recovered.raft,
     );
+    this.health = new Health(this, reports);
     this.applying = new ApplyLoop({
       machine: () => this.#machine,
       leads: () => this.raft.role === 'leader',
@@ -304,6 +309,10 @@ export class Member {
       ...this.losses.problems(this.#clock.monotonicMs(), nameOf),
       ...this.time.problems(nameOf),
     ];
+    const { reason } = this.health;
+    // The other reasons have more detailed entries.
+    if (reason === 'disk_stalled' || reason === 'no_quorum')
+      problems.push(describeUnhealthy(reason));
     if (this.wal.warning !== undefined) problems.push(this.wal.warning);
     if (!this.joined)
       problems.push('this member cannot vote yet and is waiting for the other members');
@@ -399,6 +408,8 @@ export class Member {
     if (this.raft.leader !== noMember) this.#registration.keepCurrent(this.#introduce());
     if (this.#joining.joined) this.background.tick();
     this.leadership.tick();
+    this.health.tick();
+    this.#stepDown.tick();
     this.#conflict.tick();
     this.membership.tick();
     this.#offer();
@@ -677,11 +688,7 @@ export class Member {
       compacted: () => this.hub.compacted(),
       corrupt: () => this.hub.endAll('corrupt'),
       fail: (error) => this.fail(error),
-      transferLeadership: () => {
-        const { voters } = this.raft.membership;
-        const other = this.disk.byRoom(voters).find((id) => this.links.isUp(id));
-        if (other !== undefined) this.raft.transfer(other);
-      },
+      hasNoSuccessor: () => this.#stepDown.isStuck,
     };
   }
 

@@ -36,7 +36,7 @@ import type {
   WatchSink,
   WatchStream,
 } from '../store.ts';
-import { noDataMessage } from '../store.ts';
+import { unavailableError } from '../unhealthy.ts';
 import type { Member } from './member.ts';
 import type { ChangeRequest } from './membership/change-request.ts';
 import { memberInfos } from './membership/changes.ts';
@@ -353,7 +353,7 @@ export class MemberStore implements Store {
   }
 
   #requireData(): void {
-    if (this.#member.isAwaitingData) throw new TableError('no_leader', noDataMessage);
+    if (this.#member.isAwaitingData) throw unavailableError('no_data');
   }
 
   /** Resolves when no command is partially applied. */
@@ -402,6 +402,7 @@ export class MemberStore implements Store {
       leaderId: raft.leader === noMember ? undefined : raft.leader,
       isLearner: !isVoter(raft.membership, options.memberId),
       isCorrupt: this.#member.isCorrupt,
+      unhealthy: this.#member.health.reason,
       revision: store.revision,
       term: raft.term,
       lastIndex: raft.lastIndex,

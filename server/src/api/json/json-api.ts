@@ -66,8 +66,9 @@ export class JsonApi {
       clusterId,
       memberId,
       revision,
-      // Clients should not stay with a member that is still downloading its first snapshot.
-      hasLeader: leaderId !== undefined && status.isAwaitingData !== true,
+      // Clients and gateways before 1.5 know no other reason to leave a member.
+      hasLeader: leaderId !== undefined && status.unhealthy === undefined,
+      unhealthy: status.unhealthy,
       historyId: history?.id || undefined,
       formerClusterIds: history?.formerClusterIds.length ? history.formerClusterIds : undefined,
       epochsUntil,

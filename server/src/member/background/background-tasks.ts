@@ -13,7 +13,6 @@ import { LeaseKeeper } from './lease-keeper.ts';
 /** Revisions swept per turn of the event loop: takes well below a millisecond. */
 const sweptPerTurn = 100;
 const watchProgressMs = 10_000;
-const offerLeadershipMs = 60_000;
 
 export interface BackgroundEvents extends CompactionEvents {
   /** The highest cluster version that every member supports; undefined until all members have reported theirs. */
@@ -23,8 +22,8 @@ export interface BackgroundEvents extends CompactionEvents {
   compacted(): void;
   /** Called when the state of this member differs from the other members. */
   corrupt(): void;
-  /** Called when this member should transfer its leadership. */
-  transferLeadership(): void;
+  /** True if this leader is sick and no other member can take over. */
+  hasNoSuccessor(): boolean;
   fail(error: Error): void;
 }
 
@@ -48,8 +47,6 @@ export class BackgroundTasks {
   /** Types of commands that are proposed but not applied yet; at most one of each. */
   readonly #inProgress = new Set<Command['type']>();
   #tick = 0;
-  /** When this member last offered its leadership because of a full disk. */
-  #offeredAtTick = -Infinity;
   #wasCorrupt = false;
   /** The result of the latest decided hash check. Clearing the alarm does not repair the data. */
   #isOutvoted = false;
@@ -98,9 +95,6 @@ export class BackgroundTasks {
     if (leads) this.#raiseClusterVersion();
     if (leads) this.#beginHistory();
     if (this.#tick % this.#progressTicks === 0) this.#events.watchProgress();
-    if (leads && this.#wasCorrupt && this.#tick % this.#options.raft.electionTicks === 0) {
-      this.#events.transferLeadership();
-    }
   }
 
   /** Raises the NOSPACE alarm at the quota or for a full disk. Clears no alarm of an operator. */
@@ -118,14 +112,9 @@ export class BackgroundTasks {
     if (own !== undefined) this.#once({ type: 'clearAlarm', ...own });
   }
 
-  /** First offers the leadership to another member, so that one full disk stops no writes. */
+  /** One full disk must not stop writes while another member can lead. */
   #decideForFullDisk(alarmed: boolean): 'raise' | undefined {
-    const { tickMs, raft } = this.#options;
-    if ((this.#tick - this.#offeredAtTick) * tickMs >= offerLeadershipMs) {
-      this.#offeredAtTick = this.#tick;
-      this.#events.transferLeadership();
-    }
-    return alarmed || this.#tick - this.#offeredAtTick < raft.electionTicks ? undefined : 'raise';
+    return !alarmed && this.#events.hasNoSuccessor() ? 'raise' : undefined;
   }
 
   /** Calls `propose` for the write of a client when the disk has room for it. */

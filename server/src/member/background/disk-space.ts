@@ -126,10 +126,9 @@ export class DiskSpace {
     return bytes >= this.#limitOf(memberId) && bytes < majorityBytes(this.limits);
   }
 
-  /** Returns the members with the roomiest disk first. */
-  byRoom(memberIds: readonly MemberId[]): MemberId[] {
-    const bytesOf = (id: MemberId): number => Math.min(this.#limitOf(id), Number.MAX_SAFE_INTEGER);
-    return [...memberIds].sort((one, other) => bytesOf(other) - bytesOf(one));
+  /** Returns true unless that member may consider its own disk full. */
+  hasRoom(memberId: MemberId): boolean {
+    return this.#lastingBytes < clearedAt * this.#limitOf(memberId);
   }
 
   /**

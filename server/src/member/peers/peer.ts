@@ -80,6 +80,11 @@ export class Peer {
     return this.#state === 'up';
   }
 
+  /** False while the link is down or a ping is unanswered. */
+  get isResponsive(): boolean {
+    return this.isUp && this.#silentTicks <= pingTicks;
+  }
+
   get downTicks(): number {
     return this.#downTicks;
   }

@@ -1,6 +1,7 @@
 import { TableError } from '@lockstep/client/protocol';
 import type { Credentials, TokenClaims } from '../../ports.ts';
-import { type AuthView, noDataMessage, type Store } from '../../store.ts';
+import type { AuthView, Store } from '../../store.ts';
+import { unavailableError } from '../../unhealthy.ts';
 import { anyone, type Caller, type Identity } from '../caller.ts';
 import type { Authenticator, Login, Proofs, Ticket, UserSecrets } from './authenticator.ts';
 import { PasswordChecks } from './password-checks.ts';
@@ -102,7 +103,7 @@ export class Authentication implements Authenticator, UserSecrets {
   #enforcedView(): AuthView {
     const view = this.#store.auth();
     if (view.enabled) return view;
-    if (this.#store.status().isAwaitingData) throw new TableError('no_leader', noDataMessage);
+    if (this.#store.status().isAwaitingData) throw unavailableError('no_data');
     throw new TableError('auth_not_enabled');
   }
 

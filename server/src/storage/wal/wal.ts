@@ -51,6 +51,7 @@ export const segmentBytesDefault = 64 * mebibyte;
 const segmentBytesMin = 4096;
 /** The buckets of etcd: 1 ms to 8 s. */
 const writeSeconds = doubling(0.001, 14);
+const probeBytes = 8;
 const sparesMax = 2;
 const spareBytesMax = 4 * mebibyte;
 
@@ -168,6 +169,24 @@ export class Wal {
     const slowest = Math.max(this.#slowestMs, this.#diskBusy ? now - this.#writingSinceMs : 0);
     this.#slowestMs = 0;
     return slowest;
+  }
+
+  /** True if no write is queued or in progress. */
+  get isIdle(): boolean {
+    return !this.#diskBusy && this.#queue.length === 0;
+  }
+
+  /** Called after each write, including a {@link probe}. */
+  onWritten: () => void = () => {};
+
+  /** Tests an idle disk by rewriting a few of the zeros that follow the log, so the file stays the same. */
+  probe(): void {
+    if (!this.isIdle || this.#closing !== undefined || this.#failure !== undefined) return;
+    const { end, size } = this.#active;
+    this.#writeDurable(end, new Uint8Array(Math.min(probeBytes, size - end)), 0, () => {
+      this.#startNext();
+      this.#closeIfIdle();
+    });
   }
 
   /** Set if the next segment could not be prepared. The log still works until the current segment is full. */
@@ -303,7 +322,7 @@ export class Wal {
 
   #startNext(blockingMsMax = 0): void {
     const batch = this.#queue[0];
-    if (batch === undefined || this.#inFlight !== undefined || this.#failure !== undefined) return;
+    if (batch === undefined || this.#diskBusy || this.#failure !== undefined) return;
     const { end, size } = this.#active;
     const fits = (end + batch.length <= size && !batch.startsSegment) || end <= segmentHeaderBytes;
     if (!fits && !this.#startSegment()) return;
@@ -338,17 +357,22 @@ export class Wal {
     active.indexMax = Math.max(active.indexMax, batch.indexMax);
     active.end = offset + bytes.length;
     active.size = Math.max(active.size, active.end);
+    this.#writeDurable(offset, bytes, blockingMsMax, () => this.#finish(batch));
+  }
+
+  #writeDurable(offset: number, bytes: Uint8Array, blockingMsMax: number, done: () => void): void {
     this.#diskBusy = true;
     this.#writingSinceMs = this.#monotonicMs?.() ?? 0;
     const written = (error?: Error): void => {
-      if (error !== undefined) this.#failWith('writing', error);
-      else this.#finish(batch);
+      if (error !== undefined) return this.#failWith('writing', error);
+      this.#diskBusy = false;
+      this.onWritten();
+      done();
     };
-    active.file.writeDurable(offset, bytes, written, blockingMsMax);
+    this.#active.file.writeDurable(offset, bytes, written, blockingMsMax);
   }
 
   #finish(batch: Batch): void {
-    this.#diskBusy = false;
     this.#measure();
     if (this.#failure !== undefined) {
       this.#closeIfIdle();

@@ -9,14 +9,15 @@ import type { Call, Handlers } from '../grpc/method.ts';
 /** Interval at which a health watch checks the status; milliseconds. */
 const checkMs = 1_000;
 
-/** gRPC's health protocol: a member is `SERVING` while there is a leader. @param services valid service names. */
+/** gRPC's health protocol: a member is `SERVING` while it is healthy and has a leader. @param services valid service names. */
 export function healthHandlers(
   service: Service,
   services: ReadonlySet<string>,
 ): Handlers<typeof Health> {
   const statusOf = (name: string): Status => {
     if (name !== '' && !services.has(name)) return Status.SERVICE_UNKNOWN;
-    return service.status().leaderId === undefined ? Status.NOT_SERVING : Status.SERVING;
+    const { leaderId, unhealthy } = service.status();
+    return leaderId !== undefined && unhealthy === undefined ? Status.SERVING : Status.NOT_SERVING;
   };
   return {
     check: ({ service }) => {

@@ -1,6 +1,7 @@
-import { messageOf } from '@lockstep/client/internal/base';
+import { describeUnhealthy, messageOf } from '@lockstep/client/internal/base';
 import { type Alarm, TableError } from '@lockstep/client/protocol';
 import type { Service } from '../../../service/service.ts';
+import { blocksProgress, unavailableError } from '../../../unhealthy.ts';
 import { decodeQuery, type Target } from './url.ts';
 
 export interface HealthAnswer {
@@ -28,6 +29,11 @@ const checks: Readonly<Record<'/livez' | '/readyz', Readonly<Record<string, Chec
     },
     non_learner: (service) => {
       if (service.status().isLearner) throw new Error('not ready: the member is a learner');
+    },
+    disk: (service) => {
+      const { unhealthy } = service.status();
+      if (unhealthy === 'disk_stalled' || unhealthy === 'disk_full')
+        throw new Error(describeUnhealthy(unhealthy));
     },
   },
 };
@@ -76,10 +82,16 @@ export class HealthPages {
     isSerializable: boolean,
     excluded: readonly string[] = [],
   ): Promise<string> {
-    const { alarms, leaderId } = this.#service.status();
+    const { alarms, leaderId, unhealthy } = this.#service.status();
     const raised = alarms.map(nameOf).find((name) => !excluded.includes(name));
     if (raised !== undefined) return `ALARM ${raised}`;
     if (!isSerializable && leaderId === undefined) return 'RAFT NO LEADER';
+    const isExcluded =
+      unhealthy === 'corrupt'
+        ? excluded.includes('CORRUPT')
+        : unhealthy === 'disk_full' && excluded.includes('NOSPACE');
+    if (!isSerializable && unhealthy !== undefined && !isExcluded)
+      return describeUnhealthy(unhealthy);
     const fault = await readFault(this.#service, isSerializable);
     return fault === undefined ? '' : `RANGE ERROR:${fault}`;
   }
@@ -114,6 +126,8 @@ async function reads(service: Service, isSerializable: boolean): Promise<void> {
 /** Returns why the member cannot serve a read, if so. A serializable read needs no quorum. */
 async function readFault(service: Service, isSerializable: boolean): Promise<string | undefined> {
   if (isSerializable) return undefined;
+  const { unhealthy } = service.status();
+  if (blocksProgress(unhealthy)) return unavailableError(unhealthy).message;
   try {
     await service.confirmLeadership();
     return undefined;

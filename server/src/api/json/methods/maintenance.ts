@@ -63,6 +63,7 @@ function statusResult(service: Service): StatusResult {
     quotaBytes: status.quotaBytes,
     alarms: status.alarms,
     errors: status.errors,
+    unhealthy: status.unhealthy,
     otherStores: status.otherStores?.length === 0 ? undefined : status.otherStores,
     isErasing: status.isErasing || undefined,
     unreachable: status.unreachable?.length === 0 ? undefined : status.unreachable,

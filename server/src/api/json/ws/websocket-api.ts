@@ -17,6 +17,7 @@ import {
   limitIncompleteMessages,
 } from '../../incomplete-messages.ts';
 import type { JsonApi } from '../json-api.ts';
+import { HealthNotices } from './health-notices.ts';
 import { FlushTurn, Outbox } from './outbox.ts';
 import { ProtocolConnection } from './protocol-connection.ts';
 
@@ -38,6 +39,7 @@ export class WebSocketApi {
   readonly #connections = new Set<Connection>();
   readonly #turn = new FlushTurn();
   readonly #heartbeats: Heartbeats<Connection>;
+  readonly #notices: HealthNotices;
   #isStopping = false;
   #onEmpty: (() => void) | undefined;
 
@@ -53,6 +55,7 @@ export class WebSocketApi {
       handleProtocols: (offered: Set<string>) =>
         offered.has(bytesSubprotocol) ? bytesSubprotocol : subprotocol,
     };
+    this.#notices = new HealthNotices(options.api);
     this.#server = new WebSocketServer(settings);
     this.#heartbeats = new Heartbeats(options.heartbeatMs, (connections) => {
       const frame = this.#heartbeat();
@@ -107,6 +110,7 @@ export class WebSocketApi {
    */
   sweep(stallSweeps: number): void {
     for (const connection of this.#connections) connection.sweep(stallSweeps);
+    this.#notices.sweep(this.#connections);
   }
 
   #heartbeat(): string {
@@ -198,6 +202,10 @@ class Connection {
     } else if (this.#countSilence() > this.#options.silenceSweeps) {
       this.#closeWith('policyViolation', 'idle timeout: the client did not respond to pings');
     }
+  }
+
+  get isBusy(): boolean {
+    return this.#protocol.running > 0;
   }
 
   greet(frame: string): void {

@@ -1,0 +1,81 @@
+import type { UnhealthyReason } from '@lockstep/client/internal/base';
+import type { Raft } from '../../core/raft/raft.ts';
+import { noMember } from '../../core/raft/types.ts';
+import type { WatchHub } from '../../core/watch/watch-hub.ts';
+import { blocksProgress } from '../../unhealthy.ts';
+import type { DiskSpace } from '../background/disk-space.ts';
+import type { EventReports } from '../event-reports.ts';
+import type { Leadership } from '../leadership.ts';
+import type { Links } from '../peers/links.ts';
+import { DiskMonitor, type DiskMonitorHost } from './disk-monitor.ts';
+
+interface Host extends DiskMonitorHost {
+  readonly raft: Raft;
+  readonly links: Links;
+  readonly hub: WatchHub;
+  readonly leadership: Leadership;
+  readonly disk: DiskSpace;
+  readonly isCorrupt: boolean;
+  readonly isAwaitingData: boolean;
+}
+
+/** The one answer to "can this member serve?", for clients, health checks, `status` and the metrics. */
+export class Health {
+  readonly disk: DiskMonitor;
+  readonly #member: Host;
+  readonly #reports: EventReports;
+  /** Long enough for an ordinary election. */
+  readonly #graceTicks: number;
+  #unansweredTicks = 0;
+  #committed = 0;
+  #uncommittedTicks = 0;
+  #reported: UnhealthyReason | undefined;
+
+  constructor(member: Host, reports: EventReports) {
+    this.disk = new DiskMonitor(member);
+    this.#member = member;
+    this.#reports = reports;
+    this.#graceTicks = 2 * member.options.raft.electionTicks;
+  }
+
+  /** Undefined while the member is healthy. A cause takes precedence over its effects. */
+  get reason(): UnhealthyReason | undefined {
+    const { isCorrupt, isAwaitingData, raft, leadership, disk, options } = this.#member;
+    if (isCorrupt) return 'corrupt';
+    if (this.disk.isStalled) return 'disk_stalled';
+    if (isAwaitingData) return 'no_data';
+    if (raft.leader === noMember && leadership.leaderlessTicks >= this.#graceTicks)
+      return 'no_leader';
+    if (this.#unansweredTicks >= this.#graceTicks || this.#uncommittedTicks >= options.callTicks)
+      return 'no_quorum';
+    // If most disks are full, the members must stay in rotation so that clients can delete keys.
+    return disk.isFull && disk.isTooSmall(options.memberId) ? 'disk_full' : undefined;
+  }
+
+  tick(): void {
+    this.disk.tick();
+    this.#trackQuorum();
+    const { reason } = this;
+    // An open watch would suggest that nothing has changed.
+    if (blocksProgress(reason)) this.#member.hub.endAll('no_leader');
+    this.#report(reason);
+  }
+
+  /** Heartbeats prove neither that this member can reach its leader, nor that a quorum can write. */
+  #trackQuorum(): void {
+    const { raft, links } = this.#member;
+    const hasLeader = raft.leader !== noMember;
+    const isAnswered = raft.role === 'leader' || links.peer(raft.leader)?.isResponsive === true;
+    this.#unansweredTicks = hasLeader && !isAnswered ? this.#unansweredTicks + 1 : 0;
+    const isWaiting = raft.committed < raft.lastIndex && raft.committed === this.#committed;
+    this.#uncommittedTicks = hasLeader && isWaiting ? this.#uncommittedTicks + 1 : 0;
+    this.#committed = raft.committed;
+  }
+
+  /** Skips the reasons that are part of a normal start. If they last, the `no_leader` event explains them. */
+  #report(reason: UnhealthyReason | undefined): void {
+    if (reason === this.#reported || reason === 'no_leader' || reason === 'no_data') return;
+    this.#reported = reason;
+    this.#reports.healthChanged(reason);
+  }
+}

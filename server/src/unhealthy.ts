@@ -1,0 +1,15 @@
+import { describeUnhealthy, type UnhealthyReason } from '@lockstep/client/internal/base';
+import { TableError } from '@lockstep/client/protocol';
+
+/** Returns true if a member that is unhealthy for this reason cannot count on receiving further changes. */
+export function blocksProgress(
+  reason: UnhealthyReason | undefined,
+): reason is Exclude<UnhealthyReason, 'corrupt' | 'disk_full'> {
+  return reason !== undefined && reason !== 'corrupt' && reason !== 'disk_full';
+}
+
+/** Uses the code `no_leader`, which makes every client retry or fail over. */
+export function unavailableError(reason: UnhealthyReason): TableError {
+  const detail = reason === 'no_leader' ? '' : `; ${describeUnhealthy(reason)}`;
+  return new TableError('no_leader', `etcdserver: no leader${detail}`);
+}
