@@ -3,7 +3,7 @@ import { startTimeout } from './calls/timeout.ts';
 import type { Client } from './client.ts';
 import type { Clock } from './clock.ts';
 import { describeFailures, type Failures, unavailable } from './connection/failures.ts';
-import { wireOf } from './connection/wire.ts';
+import { type Wire, wireOf } from './connection/wire.ts';
 import { ClosedError, DeadlineError, type LockstepError } from './errors.ts';
 import {
   type Bytes,
@@ -152,8 +152,8 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
   }
 
   /**
-   * True while the watch is interrupted, either because the connection was lost or because the
-   * store rejects the credentials or denies read access. The cache keeps its entries and catches up
+   * True while the watch is interrupted, because the connection was lost, the member is unhealthy,
+   * or the store denies access. The cache keeps its entries and catches up
    * automatically. A connection counts as lost after five seconds of silence. The cache emits one
    * warning with the reason: immediately if access is denied, and otherwise after 30 seconds.
    */
@@ -448,8 +448,8 @@ export function startCache<Shaped>(
     withDefaults,
     copy: new CopyCheck(client, () => watch.ranges, keysOnly),
     beforeChanges,
-    onOutage: () => report(outageError(wire.isUp ? [] : wire.failures())),
-    describe: () => describeFailures(wire.failures()),
+    onOutage: () => report(outageError(currentFailures(wire))),
+    describe: () => describeFailures(currentFailures(wire)),
   });
   const opened = new Promise<LiveCache<Shaped>>((resolve, reject) => {
     const { cancel } = startTimeout(wire.clock, timeoutMs, () =>
@@ -475,6 +475,12 @@ export function startCache<Shaped>(
     following.then(() => cache.waitFor(Number.MAX_SAFE_INTEGER)).catch(giveUp);
   });
   return { cache, watch, opened };
+}
+
+function currentFailures(wire: Wire): Failures {
+  if (!wire.isUp) return wire.failures();
+  const { endpoint = '', memberProblem: reason } = wire;
+  return reason === undefined ? [] : [[endpoint, { reason }]];
 }
 
 function outageError(failures: Failures): LockstepError {

@@ -27,9 +27,10 @@ export interface ClientOptions {
    * `srv://example.com/blue` for a cluster named `blue`. The client repeats the lookup whenever
    * none of the known members responds.
    *
-   * The client talks to one member at a time. It fails over if the connection is lost, the member
-   * is silent for 5 seconds, or the member has no leader. In Node, a client with a pending call
-   * fails over from an unresponsive member after 1.25 seconds.
+   * The client talks to one member at a time. It fails over if the connection is lost, or if the
+   * member is silent for 5 seconds, has no leader or is unhealthy. In Node, a client with a pending
+   * call fails over from an unresponsive member after 1.25 seconds. This also works with a single
+   * endpoint that is a proxy for several members.
    */
   readonly endpoints?: string | readonly string[] | undefined;
   /**

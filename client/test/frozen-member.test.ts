@@ -112,7 +112,7 @@ test('a client that reaches no other member waits for its own', async (t) => {
   await cluster.advance(2_500);
   own.resume();
   await cluster.advanceUntil(put);
-  assert.deepEqual([client.endpoint, dials.callCount()], [own.address, others.length]);
+  assert.deepEqual([client.endpoint, dials.callCount()], [own.address, cluster.members.length]);
 });
 
 test('a write that cannot be repeated waits for a member that stalls', async (t) => {
@@ -136,7 +136,7 @@ test('a client moves only once among members that all stall again and again', as
     await cluster.advanceUntil(put);
     await cluster.advance(500);
   }
-  assert.equal(dials.callCount(), 2, 'a trial and a connection');
+  assert.equal(dials.callCount(), 1, 'the probe becomes the connection');
 });
 
 test('a client whose own process was blocked stays at its member', async (t) => {

@@ -12,6 +12,7 @@ import {
 import { callFault, traceCall, traceEnd } from '#platform';
 import { backoffMs } from '../base/time-spans.ts';
 import { afterThisTask, type Clock, onAbort } from '../clock.ts';
+import type { Failover } from '../connection/failover.ts';
 import { describeFailures, type Failures, unavailable } from '../connection/failures.ts';
 import type { LifeCycle } from '../connection/life-cycle.ts';
 import type { TransportEnd } from '../connection/transport.ts';
@@ -42,6 +43,7 @@ export interface RequestLink {
   readonly life: LifeCycle;
   readonly isUp: boolean;
   readonly endpoint: string | undefined;
+  readonly failover: Pick<Failover, 'report'>;
   start(): void;
   send(frames: readonly string[]): void;
   /** Returns the first heartbeat of the latest connection. */
@@ -173,25 +175,27 @@ export class Requests {
    * Handles a lost connection: retryable calls wait for the next connection, others reject. After an orderly
    * shutdown, all calls are retryable, because the member has not run requests without a response (protocol [W-13]).
    */
-  down({ reason, inOrder }: TransportEnd): void {
+  down(end: TransportEnd): void {
     const lost = [...this.#inFlight.values()];
     this.#inFlight = new TransientMap();
-    for (const call of lost) {
-      if (!isUnaryMethodName(call.method)) {
-        this.#reject(
-          call,
-          new UnavailableError(`${call.method}: the connection was lost: ${reason}`),
-        );
-      } else if (call.idempotent || inOrder) {
-        this.#waiting.set(call.id, call);
-      } else if (call.numbered) {
-        call.uncertain = true;
-        this.#waiting.set(call.id, call);
-      } else {
-        this.#settle(call);
-        const message = `${call.method}: the connection was lost before a response arrived (${reason}); it may or may not have taken effect`;
-        call.reject(new AmbiguousError(message));
-      }
+    for (const call of lost) this.#lost(call, end);
+  }
+
+  #lost(call: Call, { reason, inOrder }: TransportEnd): void {
+    if (!isUnaryMethodName(call.method)) {
+      this.#reject(
+        call,
+        new UnavailableError(`${call.method}: the connection was lost: ${reason}`),
+      );
+    } else if (call.idempotent || inOrder) {
+      this.#waiting.set(call.id, call);
+    } else if (call.numbered) {
+      call.uncertain = true;
+      this.#waiting.set(call.id, call);
+    } else {
+      this.#settle(call);
+      const message = `${call.method}: the connection was lost before a response arrived (${reason}); it may or may not have taken effect`;
+      call.reject(new AmbiguousError(message));
     }
   }
 
@@ -208,7 +212,22 @@ export class Requests {
     if (error === undefined) {
       this.#settle(call);
       call.resolve(result);
-    } else this.#failed(call, errorFromWire(error));
+      return;
+    }
+    const failure = errorFromWire(error);
+    if (failure.code === 'corrupt') this.#retryElsewhere(call, failure);
+    else this.#failed(call, failure);
+  }
+
+  /** A corrupt member rejects calls without running them, so they fail only if there is no better member. */
+  #retryElsewhere(call: Call, error: LockstepError): void {
+    call.lastError = error;
+    this.#delayed.set(call.id, call);
+    this.#link.failover.report('corrupt', error.message, (hasLeft) => {
+      if (!this.#delayed.delete(call.id)) return;
+      if (hasLeft) this.#lost(call, { reason: error.message, inOrder: true });
+      else this.#failed(call, error);
+    });
   }
 
   /** Resolves when all pending calls have finished. */

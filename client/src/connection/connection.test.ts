@@ -89,19 +89,6 @@ test('a connection is not silent just because the process was suspended', () => 
   assert.equal(machine.isSilent(36_000), true);
 });
 
-test('the client switches to another endpoint, if any, after two heartbeats without a leader', () => {
-  const machine = machineOf('a', 'b');
-  assert.deepEqual(
-    [false, true, false, false].map((has) => machine.heartbeat(has)),
-    [false, false, false, true],
-  );
-  const alone = machineOf('a');
-  assert.deepEqual(
-    [false, false, false].map((has) => alone.heartbeat(has)),
-    [false, false, false],
-  );
-});
-
 test('endpoints from the member list are tried after the configured ones, and the current endpoint is kept', () => {
   const machine = machineOf('a');
   machine.nextAttempt(0);

@@ -19,8 +19,8 @@ export interface ConnectionSettings {
   /** A connection that receives no data for this long is treated as lost. */
   readonly silenceMs: number;
   /**
-   * Number of consecutive heartbeats without a leader after which the client switches to another
-   * endpoint.
+   * Number of consecutive heartbeats without a leader after which the client looks for another
+   * member.
    */
   readonly leaderlessBeatsMax: number;
 }
@@ -57,8 +57,6 @@ export const checksPerSilence = 5;
  *                                      -> (failed) idle
  */
 export class ConnectionMachine {
-  /** The number of endpoints that the next attempt passes over. */
-  skips = 0;
   readonly #settings: ConnectionSettings;
   readonly #given: readonly string[];
   #found: readonly string[] = [];
@@ -70,7 +68,6 @@ export class ConnectionMachine {
   #openedAt: number | undefined;
   #receivedAt = 0;
   #silentChecks = 0;
-  #leaderlessBeats = 0;
   readonly #lastFailures = new Map<string, ConnectionFailure>();
 
   constructor(endpoints: readonly string[], settings: ConnectionSettings) {
@@ -87,10 +84,20 @@ export class ConnectionMachine {
     return this.#endpoints[this.#current];
   }
 
+  /** The addresses after the current one, in the order in which the client would try them. */
+  get otherEndpoints(): readonly string[] {
+    const [all, at] = [this.#endpoints, this.#current];
+    return [...all.slice(at + 1), ...all.slice(0, at)].filter((endpoint) => !isDomain(endpoint));
+  }
+
+  /** Makes the endpoint that a search has found the current one. */
+  select(endpoint: string): void {
+    this.#update(endpoint);
+  }
+
   /** `random` is in [0, 1). */
   nextAttempt(random: number): Attempt {
-    this.#current = (this.#current + 1 + this.skips) % this.#endpoints.length;
-    this.skips = 0;
+    this.#current = (this.#current + 1) % this.#endpoints.length;
     const first = this.#failures === 0 || (this.#hasWorked && this.#endpoints.length > 1);
     this.#hasWorked = false;
     const round = Math.floor(Math.max(0, this.#failures - 1) / this.#endpoints.length);
@@ -109,7 +116,6 @@ export class ConnectionMachine {
   opened(now: number): void {
     this.#openedAt = now;
     this.received(now);
-    this.#leaderlessBeats = 0;
     this.#lastFailures.delete(this.endpoint ?? '');
   }
 
@@ -125,12 +131,6 @@ export class ConnectionMachine {
   received(now: number): void {
     this.#receivedAt = now;
     this.#silentChecks = 0;
-  }
-
-  /** Returns true if the client should switch to another endpoint, because this member has no leader. */
-  heartbeat(hasLeader: boolean): boolean {
-    this.#leaderlessBeats = hasLeader ? 0 : this.#leaderlessBeats + 1;
-    return this.#leaderlessBeats >= this.#settings.leaderlessBeatsMax && this.#endpoints.length > 1;
   }
 
   /**
@@ -150,15 +150,14 @@ export class ConnectionMachine {
     this.#update();
   }
 
-  /** Sets the endpoints from the DNS, and continues with the first endpoint. */
+  /** Sets the endpoints from the DNS. If the lookup took the place of an attempt, continues with the first endpoint. */
   setFound(endpoints: readonly string[]): void {
     this.#found = endpoints;
     this.#update();
-    this.#current = -1;
+    if (isDomain(this.endpoint ?? '')) this.#current = -1;
   }
 
-  #update(): void {
-    const current = this.endpoint;
+  #update(current = this.endpoint): void {
     // Keep the current endpoint, even if it is no longer in the member list.
     const all = [...this.#given, ...this.#found, ...this.#members].concat(current ?? []);
     // Domains are last, so that the client asks the DNS again when no other endpoint answers.

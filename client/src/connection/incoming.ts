@@ -21,7 +21,11 @@ export interface Receiver {
  * Parses a frame, which may be a JSON-RPC batch, and passes each message to the receiver.
  * @returns a phrase that describes the error if the frame is invalid.
  */
-export function dispatch(text: string, receiver: Receiver, parsed?: unknown): string | undefined {
+export function dispatch(
+  text: string,
+  receiver: Partial<Receiver>,
+  parsed?: unknown,
+): string | undefined {
   let message = parsed;
   try {
     message ??= JSON.parse(text);
@@ -30,7 +34,7 @@ export function dispatch(text: string, receiver: Receiver, parsed?: unknown): st
   }
   for (const one of Array.isArray(message) ? message : [message]) {
     if (!isObject(one)) return 'received a frame that is not JSON-RPC';
-    if (typeof one.id === 'number') receiver.reply(one.id, one.result, one.error);
+    if (typeof one.id === 'number') receiver.reply?.(one.id, one.result, one.error);
     else if (typeof one.method === 'string' && isObject(one.params)) {
       notify(one.method, one.params, text.length, receiver);
     }
@@ -38,23 +42,37 @@ export function dispatch(text: string, receiver: Receiver, parsed?: unknown): st
   return undefined;
 }
 
+/** Parses the first frame of a connection, which identifies the cluster [W-10]. Returns a phrase if it is invalid. */
+export function parseGreeting(text: string): HeartbeatParams | string {
+  let greeting: HeartbeatParams | undefined;
+  const problem = dispatch(text, {
+    heartbeat: (params) => {
+      greeting = params;
+    },
+  });
+  if (problem !== undefined) return problem;
+  return typeof greeting?.clusterId === 'string'
+    ? greeting
+    : "the server's first message has no cluster ID";
+}
+
 /** Ignores unknown notifications, which newer members may send. */
 function notify(
   method: string,
   params: Record<string, unknown>,
   bytes: number,
-  receiver: Receiver,
+  receiver: Partial<Receiver>,
 ): void {
   if (method === 'watch.events') {
-    if (isWatchEvents(params)) receiver.events(params, bytes);
+    if (isWatchEvents(params)) receiver.events?.(params, bytes);
   } else if (method === 'watch.progress') {
-    if (isWatchProgress(params)) receiver.progress(params, bytes);
+    if (isWatchProgress(params)) receiver.progress?.(params, bytes);
   } else if (method === 'watch.end') {
-    if (isWatchEnd(params)) receiver.ended(params);
+    if (isWatchEnd(params)) receiver.ended?.(params);
   } else if (method === 'watch.turn') {
-    receiver.turn(params);
+    receiver.turn?.(params);
   } else if (method === 'heartbeat') {
-    if (isHeartbeat(params)) receiver.heartbeat(params);
+    if (isHeartbeat(params)) receiver.heartbeat?.(params);
   }
 }
 

@@ -1,25 +1,19 @@
-import { avoidingUnhealthyMembers, lookUpDomain, platform } from '#platform';
+import type { HeartbeatParams } from '@lockstep/client/protocol';
+import { lookUpDomain, platform } from '#platform';
 import { messageOf } from '../base/message-of.ts';
-import type { Call } from '../calls/call.ts';
 import { startTimeout } from '../calls/timeout.ts';
-import { type Clock, onAbort, pause } from '../clock.ts';
+import { type Clock, pause } from '../clock.ts';
 import { ClosedError } from '../errors.ts';
-import { type ConnectionMachine, type ConnectionSettings, checksPerSilence } from './connection.ts';
-import {
-  broken,
-  type ClientTls,
-  type Dial,
-  endpointUrl,
-  isDomain,
-  type Transport,
-  type TransportEnd,
-  type TransportHandler,
-} from './transport.ts';
+import { Channel, type ChannelOptions } from './channel.ts';
+import { type ConnectionMachine, checksPerSilence } from './connection.ts';
+import { Failover, type FailoverOptions } from './failover.ts';
+import { broken, type ClientTls, type Dial, isDomain, type TransportEnd } from './transport.ts';
 
 /** Called in this order for each connection: greeted, up, frame..., down. Not called after {@link Link.close}. */
 export interface LinkHandler {
-  /** Checks the first frame of a connection. @returns why the connection must be closed. */
-  greeted(text: string): TransportEnd | undefined;
+  /** Returns the reason if the member belongs to another store. Also called for connections that are never used. */
+  mismatch(greeting: HeartbeatParams): string | undefined;
+  greeted(greeting: HeartbeatParams): void;
   /** Called before each reconnect. */
   connecting(): void;
   up(): void;
@@ -28,170 +22,187 @@ export interface LinkHandler {
   down(end: TransportEnd): void;
 }
 
-export interface LinkOptions {
-  readonly machine: ConnectionMachine;
-  readonly settings: ConnectionSettings;
-  readonly clock: Clock;
-  /** Timeout of one connection attempt, including the handshake. */
-  readonly connectTimeoutMs: number;
+export interface LinkOptions extends FailoverOptions, Pick<ChannelOptions, 'connectTimeoutMs'> {
   readonly dial?: Dial | undefined;
-  /** A function is called before each connection attempt. */
+  /** A function is called before each connection attempt or search. */
   readonly tls?: ClientTls | (() => Promise<ClientTls | undefined>) | undefined;
-  callsInFlight(): Iterable<Call>;
 }
 
-/** Keeps one connection open: detects lost and silent connections and reconnects until closed. */
+/** The part of the connect timeout for which a search can delay the first connection. */
+const searchShare = 0.75;
+
+/** Keeps one connection open until closed: reconnects when it is lost, and moves when {@link Failover} says so. */
 export class Link {
+  readonly failover: Failover;
   readonly #machine: ConnectionMachine;
   readonly #options: LinkOptions;
   readonly #clock: Clock;
   readonly #handler: LinkHandler;
   readonly #closing = new AbortController();
   #dial: Dial | undefined;
-  #started = false;
-  #transport: Transport | undefined;
-  #stopSilenceCheck: () => void = () => {};
+  #state: 'idle' | 'connecting' | 'up' | 'reconnecting' | 'closed' = 'idle';
+  /** Undefined between attempts. */
+  #channel: Channel | undefined;
+  #cancelTimer: () => void = () => {};
 
   constructor(options: LinkOptions, handler: LinkHandler) {
     this.#machine = options.machine;
     this.#options = options;
     this.#clock = options.clock;
     this.#handler = handler;
-  }
-
-  get isUp(): boolean {
-    return this.#transport !== undefined;
-  }
-
-  start(): void {
-    if (this.#started) return;
-    this.#started = true;
-    this.#connect();
-  }
-
-  send(frames: readonly string[]): void {
-    this.#transport?.send(frames);
-  }
-
-  /** Reconnects to the next endpoint. Returns false if there is no other endpoint or no connection. */
-  rotate(reason: string): boolean {
-    if (this.#transport === undefined || this.#machine.endpoints.length < 2) return false;
-    this.drop(reason);
-    return true;
-  }
-
-  drop(reason: string): void {
-    this.#transport?.close();
-    this.#lost(broken(reason));
-  }
-
-  close(): void {
-    this.#started = true;
-    this.#closing.abort(new ClosedError());
-    this.#stopSilenceCheck();
-    this.#transport?.close();
-    this.#transport = undefined;
-  }
-
-  #connect(): void {
-    const connect = async (): Promise<void> => {
-      while (!(await this.#attempt()));
-    };
-    // Attempts throw only after close().
-    connect().catch(() => {});
-  }
-
-  async #attempt(): Promise<boolean> {
-    const { endpoint, waitMs } = this.#machine.nextAttempt(this.#clock.random());
-    const { signal } = this.#closing;
-    if (waitMs > 0) await pause(this.#clock, waitMs, signal);
-    signal.throwIfAborted();
-    let failure: TransportEnd | undefined;
-    try {
-      const options = this.#options;
-      this.#dial ??= avoidingUnhealthyMembers(options.dial ?? (await platform.dial()), options);
-      const tls = typeof options.tls === 'function' ? await options.tls() : options.tls;
-      signal.throwIfAborted();
-      if (isDomain(endpoint)) {
-        await lookUpDomain(endpoint, tls, options);
-        return false;
-      }
-      failure = await this.#open(this.#dial, endpointUrl(endpoint, tls !== undefined), tls);
-      if (failure === undefined) return true;
-    } catch (error) {
-      failure = broken(messageOf(error));
-    }
-    signal.throwIfAborted();
-    this.#machine.failed(failure);
-    this.#handler.connecting();
-    return false;
-  }
-
-  /** Resolves with the failure, if the connection was not opened. */
-  #open(dial: Dial, url: string, tls: ClientTls | undefined): Promise<TransportEnd | undefined> {
-    const { signal } = this.#closing;
-    return new Promise((resolve) => {
-      let open = false;
-      const fail = (end: TransportEnd): void => {
-        settle();
-        transport.close(signal.aborted);
-        resolve(end);
-      };
-      const settle = (): void => {
-        timeout.cancel();
-        forget();
-      };
-      const handler: TransportHandler = {
-        // Wait for the first frame of the member: other servers accept WebSocket connections too.
-        opened: () => {},
-        frame: (text, message) => {
-          this.#machine.received(this.#clock.now());
-          if (open) return this.#handler.frame(text, message);
-          const problem = this.#handler.greeted(text);
-          if (problem !== undefined) return fail(problem);
-          settle();
-          open = true;
-          this.#opened(transport);
-          resolve(undefined);
-        },
-        alive: () => this.#machine.received(this.#clock.now()),
-        closed: (end) => {
-          if (open) return this.#lost(end);
-          settle();
-          resolve(end);
-        },
-      };
-      const transport = dial(url, handler, tls);
-      const giveUp = (): void => fail(broken('the connection attempt timed out'));
-      const timeout = startTimeout(this.#clock, this.#options.connectTimeoutMs, giveUp);
-      const forget = onAbort(signal, giveUp);
+    this.failover = new Failover(options, {
+      prepare: () => this.#prepare(),
+      isOwnStore: (greeting) => this.#isOwnStore(greeting),
+      exhausted: ({ tls }) => {
+        // The next search also tries members that were added to the DNS.
+        const domains = this.#machine.endpoints.filter(isDomain);
+        void Promise.allSettled(domains.map((domain) => lookUpDomain(domain, tls, options)));
+      },
+      move: (to, reason) => this.drop(reason, to),
     });
   }
 
-  #opened(transport: Transport): void {
-    this.#transport = transport;
+  get isUp(): boolean {
+    return this.#state === 'up';
+  }
+
+  start(): void {
+    if (this.#state !== 'idle') return;
+    this.#state = 'connecting';
+    void this.#connect();
+  }
+
+  send(frames: readonly string[]): void {
+    if (!this.isUp) return;
+    this.#channel?.transport.send(frames);
+    this.failover.expectData();
+  }
+
+  /** Closes the connection. @param next replaces it; by default, the client dials the next endpoint. */
+  drop(reason: string, next?: Channel): void {
+    if (this.#channel === undefined) return;
+    this.#channel.close();
+    this.#lost(broken(reason), next);
+  }
+
+  close(): void {
+    this.#state = 'closed';
+    this.#closing.abort(new ClosedError());
+    this.#channel?.close(true);
+    this.#setChannel(undefined);
+  }
+
+  async #connect(): Promise<void> {
+    const { endpoint, waitMs } = this.#machine.nextAttempt(this.#clock.random());
+    const { signal } = this.#closing;
+    try {
+      if (waitMs > 0) await pause(this.#clock, waitMs, signal);
+      signal.throwIfAborted();
+      const options = await this.#prepare();
+      signal.throwIfAborted();
+      if (isDomain(endpoint)) {
+        await lookUpDomain(endpoint, options.tls, this.#options);
+        return void this.#connect();
+      }
+      const channel: Channel = new Channel(endpoint, options, {
+        greeted: (greeting) => this.#greeted(channel, greeting),
+        closed: (end) => this.#closed(channel, end),
+      });
+      this.#setChannel(channel);
+    } catch (error) {
+      if (!signal.aborted) this.#lost(broken(messageOf(error)));
+    }
+  }
+
+  async #prepare(): Promise<ChannelOptions> {
+    const { dial, tls } = this.#options;
+    this.#dial ??= dial ?? (await platform.dial());
+    return {
+      ...this.#options,
+      dial: this.#dial,
+      tls: typeof tls === 'function' ? await tls() : tls,
+    };
+  }
+
+  #setChannel(channel: Channel | undefined): void {
+    this.#channel = channel;
+    this.#cancelTimer();
+    this.failover.monitor(channel);
+  }
+
+  /** Until its first connection is up, the client knows its store only from the member that greeted it. */
+  #isOwnStore(greeting: HeartbeatParams): boolean {
+    const first = this.#state === 'connecting' ? this.#channel?.heartbeat : undefined;
+    if (first === undefined) return this.#handler.mismatch(greeting) === undefined;
+    return [greeting.clusterId, ...(greeting.formerClusterIds ?? [])].includes(first.clusterId);
+  }
+
+  #greeted(channel: Channel, greeting: HeartbeatParams): void {
+    const mismatch = this.#handler.mismatch(greeting);
+    if (mismatch !== undefined) {
+      channel.close();
+      return this.#lost(broken(mismatch, 'foreign'));
+    }
+    this.#setChannel(channel);
+    const use = (): void => this.#use(channel, greeting);
+    this.failover.greeted(this.#state === 'connecting', use);
+    if (this.#state !== 'connecting') return;
+    this.#cancelTimer = startTimeout(
+      this.#clock,
+      searchShare * this.#options.connectTimeoutMs,
+      use,
+    ).cancel;
+  }
+
+  #use(channel: Channel, greeting: HeartbeatParams): void {
+    if (this.isUp) return;
+    this.#handler.greeted(greeting);
+    if (this.#channel !== channel) return;
+    this.#state = 'up';
     this.#machine.opened(this.#clock.now());
+    this.#cancelTimer();
     this.#checkSilence();
     this.#handler.up();
+    const alive = (): void => {
+      this.#machine.received(this.#clock.now());
+      this.failover.receivedData();
+    };
+    channel.listen({
+      alive,
+      frame: (text, message) => {
+        alive();
+        this.#handler.frame(text, message);
+      },
+      closed: (end) => this.#closed(channel, end),
+    });
   }
 
   #checkSilence(): void {
     const { silenceMs } = this.#options.settings;
-    this.#stopSilenceCheck = this.#clock.after(silenceMs / checksPerSilence, () => {
+    this.#cancelTimer = this.#clock.after(silenceMs / checksPerSilence, () => {
       if (this.#machine.isSilent(this.#clock.now()))
         this.drop(`no data received for ${silenceMs} ms`);
       else this.#checkSilence();
     });
   }
 
-  #lost(end: TransportEnd): void {
-    if (this.#transport === undefined) return;
-    this.#transport = undefined;
-    this.#stopSilenceCheck();
-    this.#machine.lost(this.#clock.now(), end);
-    this.#handler.down(end);
-    if (this.#closing.signal.aborted) return;
-    this.#handler.connecting();
-    this.#connect();
+  #closed(channel: Channel, end: TransportEnd): void {
+    if (channel === this.#channel) this.#lost(end);
+  }
+
+  #lost(end: TransportEnd, next?: Channel): void {
+    const wasUp = this.isUp;
+    if (wasUp) this.#state = 'reconnecting';
+    this.#setChannel(undefined);
+    if (wasUp) {
+      this.#machine.lost(this.#clock.now(), end);
+      this.#handler.down(end);
+    } else this.#machine.failed(end);
+    const { signal } = this.#closing;
+    if (!signal.aborted) this.#handler.connecting();
+    if (signal.aborted) return next?.close();
+    if (next?.heartbeat === undefined) return void this.#connect();
+    this.#machine.select(next.endpoint);
+    this.#greeted(next, next.heartbeat);
   }
 }

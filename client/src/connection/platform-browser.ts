@@ -21,7 +21,6 @@ export {
   unchecked as checkedCloseOptions,
   unchecked as checkedReadyOptions,
   unchecked as checkedWatchOptions,
-  unchecked as avoidingUnhealthyMembers,
 };
 
 export function processName(): string {

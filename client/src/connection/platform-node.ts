@@ -11,7 +11,6 @@ import type { HttpGet } from './transport.ts';
 
 export * from '../client-options-node.ts';
 export { withVariables } from '../variables-node.ts';
-export { avoidingUnhealthyMembers } from './leaderless-member-node.ts';
 export { checkDomain, lookUpDomain } from './srv-node.ts';
 export * from './trace-node.ts';
 

@@ -41,27 +41,27 @@ export class StoreIdentity {
   }
 
   /** Returns the reason if the member does not belong to the client's store. */
-  check({
-    clusterId,
-    historyId,
-    formerClusterIds = [],
-    hasLeader,
-    mayBeReplaced,
-    epochs,
-    epochsUntil,
-    revision,
-  }: HeartbeatParams): string | undefined {
-    this.#history ??= { clusterId };
+  mismatch({ clusterId, historyId, formerClusterIds = [] }: HeartbeatParams): string | undefined {
     const known = this.#history;
-    const isOtherCluster = known.clusterId !== clusterId;
+    if (known === undefined || known.clusterId === clusterId) return undefined;
     // A second restore from an older backup has only an ancestor in common with the first.
     const isRelated = (id: string): boolean =>
       id === known.clusterId || (this.#formerClusterIds.includes(id) && !this.#left.has(clusterId));
     // A restored store that loses its data has the first cluster id again, with a new history.
     const isEmptied = historyId && (this.#left.get(clusterId) ?? historyId) !== historyId;
-    if (isOtherCluster && !isEmptied && !formerClusterIds.some(isRelated)) {
-      return `the member belongs to cluster ${clusterId}, but this client expects cluster ${known.clusterId}`;
-    }
+    if (isEmptied || formerClusterIds.some(isRelated)) return undefined;
+    return `the member belongs to cluster ${clusterId}, but this client expects cluster ${known.clusterId}`;
+  }
+
+  /** Takes note of a heartbeat, unless it returns a {@link mismatch}. */
+  check(heartbeat: HeartbeatParams): string | undefined {
+    const mismatch = this.mismatch(heartbeat);
+    if (mismatch !== undefined) return mismatch;
+    const { clusterId, historyId, formerClusterIds = [], hasLeader, mayBeReplaced } = heartbeat;
+    const { epochs, epochsUntil, revision } = heartbeat;
+    this.#history ??= { clusterId };
+    const known = this.#history;
+    const isOtherCluster = known.clusterId !== clusterId;
     this.#formerClusterIds = formerClusterIds;
     if (mayBeReplaced) return undefined;
     // A member without a leader may have been left behind by its cluster.

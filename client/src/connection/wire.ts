@@ -23,7 +23,7 @@ import { Link } from './link.ts';
 import { type ClientAuth, Login, loginId } from './login.ts';
 import { currentValue } from './option-value.ts';
 import { StoreIdentity } from './store-identity.ts';
-import { broken, type ClientTls, endpointUrl, isDomain, type TransportEnd } from './transport.ts';
+import { type ClientTls, endpointUrl, isDomain, type TransportEnd } from './transport.ts';
 
 /**
  * The client reads the member list again after this many heartbeats, which are sent every two seconds. Otherwise it
@@ -83,7 +83,8 @@ export class Wire {
         callsInFlight: () => this.requests.callsInFlight(),
       },
       {
-        greeted: (text) => this.#greeted(text),
+        mismatch: (greeting) => this.store.mismatch(greeting),
+        greeted: (greeting) => this.#greeted(greeting),
         connecting: () => this.#setStatus('connecting'),
         up: () => this.#up(),
         frame: (text, message) => this.#frame(text, message),
@@ -105,7 +106,8 @@ export class Wire {
       life: this.life,
       start: () => this.start(),
       send: (frames) => link.send(frames),
-      rotate: (reason) => link.rotate(reason),
+      failover: link.failover,
+      hasOtherEndpoints: () => machine.endpoints.length > 1,
       drop: (reason) => link.drop(reason),
       greeting: () => this.greeting,
       failures: () => machine.failures(),
@@ -136,9 +138,8 @@ export class Wire {
       turn: (notice) => this.onTurn?.(notice),
       heartbeat: (params) => {
         this.store.check(params);
-        if (machine.heartbeat(params.hasLeader)) link.rotate('the member has no leader');
-        else if (++this.#beats % beatsPerMemberList === 0 || this.store.isAhead)
-          this.#readMembers();
+        link.failover.heartbeat(params);
+        if (++this.#beats % beatsPerMemberList === 0 || this.store.isAhead) this.#readMembers();
       },
     };
   }
@@ -156,8 +157,14 @@ export class Wire {
     this.#link.start();
   }
 
+  /** Reports a timeout, which may move the client. Sessions from other versions of this package rely on the name. */
   rotate(reason: string): void {
-    this.#link.rotate(reason);
+    if (this.isUp) this.#link.failover.report('timeout', reason);
+  }
+
+  /** What the connected member says is wrong with it. */
+  get memberProblem(): string | undefined {
+    return this.#link.failover.problem;
   }
 
   /**
@@ -254,25 +261,10 @@ export class Wire {
     connectionChannel.publish(this.statuses.now);
   }
 
-  /**
-   * Checks the first frame of a connection, which contains the cluster id [W-10]. @returns why the
-   * connection must be closed.
-   */
-  #greeted(text: string): TransportEnd | undefined {
-    let greeting: HeartbeatParams | undefined;
-    const problem = dispatch(text, {
-      ...this.#receiver,
-      heartbeat: (params) => {
-        greeting = params;
-      },
-    });
-    if (problem !== undefined) return broken(problem);
-    if (typeof greeting?.clusterId !== 'string')
-      return broken("the server's first message has no cluster ID");
+  #greeted(greeting: HeartbeatParams): void {
     this.store.epochsUntil = 0;
     this.greeting = greeting;
-    const foreign = this.store.check(greeting);
-    return foreign ? broken(foreign, 'foreign') : undefined;
+    this.store.check(greeting);
   }
 
   #up(): void {

@@ -1,5 +1,6 @@
 import type {
   KeySelector,
+  ResultOf,
   WatchCreateParams,
   WatchEndParams,
   WatchEventsParams,
@@ -9,6 +10,7 @@ import { requestLimits } from '@lockstep/client/protocol';
 import { watchChannel } from '#platform';
 import type { Requests } from '../calls/requests.ts';
 import { type Clock, onAbort } from '../clock.ts';
+import type { Failover } from '../connection/failover.ts';
 import { type LifeCycle, refusesCalls } from '../connection/life-cycle.ts';
 import type { StoreIdentity } from '../connection/store-identity.ts';
 import {
@@ -48,8 +50,9 @@ const markBytes = 128;
 export interface WatchLink {
   readonly life: LifeCycle;
   readonly isUp: boolean;
+  readonly failover: Pick<Failover, 'report' | 'problem'>;
   start(): void;
-  rotate(reason: string): boolean;
+  hasOtherEndpoints(): boolean;
   drop(reason: string): void;
 }
 
@@ -182,9 +185,10 @@ export class Watcher {
       this.#compacted(subscription, new WatchCompactedError(compactRevision, resumeRevision));
       return;
     }
-    const moved =
-      !sameOnEveryMember.has(reason) && this.#link.rotate(`the member canceled a watch: ${reason}`);
-    if (!moved) this.#retryLater(subscription);
+    this.#retryLater(subscription);
+    if (sameOnEveryMember.has(reason)) return;
+    const symptom = reason === 'corrupt' ? reason : 'canceled';
+    this.#link.failover.report(symptom, `the member canceled a watch: ${reason}`);
   }
 
   /** Ends all watches without an error. */
@@ -325,7 +329,7 @@ export class Watcher {
       startRevision: subscription.nextRevision || undefined,
       minRevision: minRevision || undefined,
     };
-    this.#requests.call('watch.create', params).then(
+    this.#requestWatch(subscription, params).then(
       (result) => {
         if (this.#byId.get(watchId) !== subscription) return;
         enterState(subscription, 'running');
@@ -336,6 +340,24 @@ export class Watcher {
       },
       (error: unknown) => this.#refused(subscription, watchId, error),
     );
+  }
+
+  /**
+   * A running watch tells its observer that changes are arriving. Gateways and members before 1.5 accept a watch without
+   * a leader, so in case of doubt, a linearizable read must succeed first.
+   */
+  #requestWatch(
+    subscription: Subscription,
+    params: WatchCreateParams,
+  ): Promise<ResultOf<'watch.create'>> {
+    const create = (): Promise<ResultOf<'watch.create'>> =>
+      this.#requests.call('watch.create', params);
+    const { observer, ranges, watchId } = subscription;
+    if (observer === undefined || this.#link.failover.problem === undefined) return create();
+    return this.#requests.call('kv.range', { countOnly: true, ...ranges[0] }).then(() => {
+      if (this.#byId.get(watchId) !== subscription) throw new ClosedError();
+      return create();
+    });
   }
 
   /** Delivers the `synced` mark once all events from before the start of the watch have been received. */
@@ -419,10 +441,10 @@ export class Watcher {
     } else this.#observeOrFail(subscription, error);
   }
 
-  /** Leaves a member whose data is corrupt, if there is another one. */
+  /** A watch outlasts a corrupt member if the client knows of others, even while they are down. */
   #mayRetry(error: unknown): error is LockstepError {
     if (!(error instanceof LockstepError)) return false;
-    return error.retryable || (error.code === 'corrupt' && this.#link.rotate(error.message));
+    return error.retryable || (error.code === 'corrupt' && this.#link.hasOtherEndpoints());
   }
 
   #observeOrFail(subscription: Subscription, error: unknown): void {

@@ -1,0 +1,85 @@
+import type { HeartbeatParams } from '@lockstep/client/protocol';
+import { startTimeout, type Timeout } from '../calls/timeout.ts';
+import type { Clock } from '../clock.ts';
+import { parseGreeting } from './incoming.ts';
+import {
+  broken,
+  type ClientTls,
+  type Dial,
+  endpointUrl,
+  type Transport,
+  type TransportEnd,
+  type TransportHandler,
+} from './transport.ts';
+
+export interface ChannelOptions {
+  readonly clock: Clock;
+  /** Timeout of one connection attempt, including the handshake. */
+  readonly connectTimeoutMs: number;
+  readonly dial: Dial;
+  readonly tls: ClientTls | undefined;
+}
+
+export interface HandshakeHandler {
+  greeted(greeting: HeartbeatParams): void;
+  /** Can also follow `greeted`, until {@link Channel.listen} is called. */
+  closed(end: TransportEnd): void;
+}
+
+type Listener = Omit<TransportHandler, 'opened'>;
+
+/** One WebSocket to a member. It buffers what follows the greeting until the client decides to use it. */
+export class Channel {
+  readonly endpoint: string;
+  readonly transport: Transport;
+  /** The latest heartbeat; undefined during the handshake. */
+  heartbeat: HeartbeatParams | undefined;
+  readonly #timeout: Timeout;
+  readonly #buffered: Parameters<Listener['frame']>[] = [];
+  #listener: Listener | undefined;
+
+  /** @throws if the endpoint cannot be dialed, for example because of invalid proxy settings. */
+  constructor(endpoint: string, options: ChannelOptions, handler: HandshakeHandler) {
+    const { clock, connectTimeoutMs, dial, tls } = options;
+    const fail = (reason: string): void => {
+      this.close();
+      handler.closed(broken(reason));
+    };
+    const events: TransportHandler = {
+      // Wait for the greeting instead, because other servers accept WebSocket connections too.
+      opened: () => {},
+      frame: (text, message) => {
+        if (this.#listener) return this.#listener.frame(text, message);
+        if (this.heartbeat) return void this.#buffered.push([text, message]);
+        const greeting = parseGreeting(text);
+        if (typeof greeting === 'string') return fail(greeting);
+        this.#timeout.cancel();
+        this.heartbeat = greeting;
+        handler.greeted(greeting);
+      },
+      alive: () => this.#listener?.alive(),
+      closed: (end) => {
+        this.#timeout.cancel();
+        (this.#listener ?? handler).closed(end);
+      },
+    };
+    this.endpoint = endpoint;
+    this.transport = dial(endpointUrl(endpoint, tls !== undefined), events, tls);
+    this.#timeout = startTimeout(clock, connectTimeoutMs, () =>
+      fail('the connection attempt timed out'),
+    );
+  }
+
+  listen(listener: Listener): void {
+    this.#listener = listener;
+    for (const frame of this.#buffered) listener.frame(...frame);
+    this.#buffered.length = 0;
+  }
+
+  /** @param isCancelled see {@link Transport.close}. */
+  close(isCancelled?: boolean): void {
+    this.#timeout.cancel();
+    this.#buffered.length = 0;
+    this.transport.close(isCancelled);
+  }
+}

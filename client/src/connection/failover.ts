@@ -1,0 +1,210 @@
+import type { HeartbeatParams } from '@lockstep/client/protocol';
+import { backoffMs } from '../base/time-spans.ts';
+import type { Clock } from '../clock.ts';
+import type { Channel, ChannelOptions } from './channel.ts';
+import type { ConnectionMachine } from './connection.ts';
+import { searchMembers } from './member-search.ts';
+import { PingCheck, type PingCheckOptions } from './ping-check.ts';
+
+/** How useful a member is to a client. A suspect member may only be waiting for an election. */
+const ranks = { silent: 0, corrupt: 1, unhealthy: 2, suspect: 3, healthy: 4 } as const;
+
+/** What the other parts of the client can observe about its member. */
+export type Symptom = 'corrupt' | 'canceled' | 'timeout';
+
+const timeoutPauseMsMax = 30_000;
+/** A proxy may pick the sick member again, so the first few searches try a short endpoint list repeatedly. */
+const probesMin = 3;
+const thoroughSearches = 3;
+
+export interface FailoverOptions extends PingCheckOptions {
+  readonly machine: ConnectionMachine;
+}
+
+export interface FailoverHost {
+  prepare(): Promise<ChannelOptions>;
+  isOwnStore(greeting: HeartbeatParams): boolean;
+  /** Called after a search that found no better member. */
+  exhausted(options: ChannelOptions): void;
+  move(to: Channel, reason: string): void;
+}
+
+interface Search {
+  /** The worst rank that a symptom has suggested for the current member. */
+  rank: number;
+  reason: string;
+  cancel?: () => void;
+  readonly waiting: ((hasLeft: boolean) => void)[];
+}
+
+/**
+ * The policy for leaving a member whose connection is still open. Any sign of trouble starts a search, and the client
+ * moves only if a member of a higher rank greets it. It then keeps that very connection, because an endpoint may hide
+ * several members. Otherwise it stays, since serializable reads need no leader, and later signs repeat the search with
+ * backoff.
+ */
+export class Failover {
+  readonly #options: FailoverOptions;
+  readonly #host: FailoverHost;
+  readonly #pings: PingCheck;
+  readonly #searches: Throttle;
+  /** If all members are slow, each looks better than the last, so timeouts alone rarely move the client. */
+  readonly #timeouts: Throttle;
+  #channel: Channel | undefined;
+  #search: Search | undefined;
+  #leaderlessBeats = 0;
+
+  constructor(options: FailoverOptions, host: FailoverHost) {
+    const { clock, settings } = options;
+    this.#options = options;
+    this.#host = host;
+    this.#searches = new Throttle(clock, settings.baseMs, settings.capMs);
+    this.#timeouts = new Throttle(clock, settings.stableMs, timeoutPauseMsMax);
+    this.#pings = new PingCheck(options, (reason) => this.#start(reason));
+  }
+
+  /** What the member's latest heartbeat says is wrong with it. */
+  get problem(): string | undefined {
+    const { hasLeader = true, unhealthy = 'no_leader' } = this.#channel?.heartbeat ?? {};
+    if (hasLeader) return undefined;
+    return unhealthy === 'no_leader'
+      ? 'the member has no leader'
+      : `the member is unhealthy: ${unhealthy}`;
+  }
+
+  /** Starts over when a channel is dialed, greeted or gone. */
+  monitor(channel: Channel | undefined): void {
+    this.#channel = channel;
+    this.#leaderlessBeats = 0;
+    this.#pings.monitor(channel);
+    this.#endSearch(true);
+  }
+
+  expectData(): void {
+    this.#pings.expectData();
+  }
+
+  receivedData(): void {
+    this.#pings.receivedData();
+    if (this.#search !== undefined && this.#rank === ranks.healthy) this.#endSearch(false);
+  }
+
+  /** @param ready called once the client should use this member. */
+  greeted(isFirst: boolean, ready: () => void): void {
+    // A new client sends nothing to a member without a leader if it can find a better one. Reconnects usually coincide
+    // with an election, so they are not delayed.
+    if (isFirst && this.problem !== undefined)
+      return this.#start(this.problem, (hasLeft) => hasLeft || ready());
+    ready();
+    if (this.problem !== undefined && this.#rank < ranks.suspect) this.#start(this.problem);
+  }
+
+  heartbeat(heartbeat: HeartbeatParams): void {
+    if (this.#channel !== undefined) this.#channel.heartbeat = heartbeat;
+    const { hasLeader, unhealthy = 'no_leader' } = heartbeat;
+    this.#leaderlessBeats = hasLeader ? 0 : this.#leaderlessBeats + 1;
+    const isDue =
+      unhealthy !== 'no_leader' ||
+      this.#leaderlessBeats >= this.#options.settings.leaderlessBeatsMax;
+    if (isDue && this.problem !== undefined) this.#start(this.problem);
+  }
+
+  /** @param done called when the client has left the member, or has decided to stay for now. */
+  report(symptom: Symptom, reason: string, done?: (hasLeft: boolean) => void): void {
+    if (symptom === 'timeout' && this.#rank === ranks.healthy && !this.#timeouts.take())
+      done?.(false);
+    else this.#start(reason, done, symptom === 'corrupt' ? ranks.corrupt : ranks.suspect);
+  }
+
+  get #rank(): number {
+    if (this.#pings.isSilent) return ranks.silent;
+    return Math.min(rankOf(this.#channel?.heartbeat), this.#search?.rank ?? ranks.healthy);
+  }
+
+  #start(reason: string, done?: (hasLeft: boolean) => void, rank: number = ranks.healthy): void {
+    if (this.#search === undefined) {
+      if (this.#candidates().length === 0 || !this.#searches.take()) return done?.(false);
+      this.#search = { rank, reason, waiting: [] };
+      void this.#run(this.#search);
+    }
+    this.#search.rank = Math.min(this.#search.rank, rank);
+    if (done !== undefined) this.#search.waiting.push(done);
+  }
+
+  /** The current endpoint comes last. It is left out during its handshake, which more connections would only slow down. */
+  #candidates(): readonly string[] {
+    const others = this.#options.machine.otherEndpoints;
+    if (this.#channel?.heartbeat === undefined) return others;
+    const all = [...others, this.#channel.endpoint];
+    const count = this.#searches.count <= thoroughSearches ? probesMin : 0;
+    return Array.from(
+      { length: Math.max(all.length, count) },
+      (_, at) => all[at % all.length] ?? '',
+    );
+  }
+
+  async #run(search: Search): Promise<void> {
+    // If the credentials cannot be read, the open connection is the only one to be had.
+    const options = await this.#host.prepare().catch(() => undefined);
+    if (this.#search !== search) return;
+    if (options === undefined) return this.#endSearch(false);
+    search.cancel = searchMembers({
+      endpoints: this.#candidates(),
+      options,
+      staggerMs: this.#pings.stepMs,
+      accepts: (greeting) => this.#isBetter(greeting),
+      done: (found) => {
+        if (found === undefined) {
+          this.#host.exhausted(options);
+          return this.#endSearch(false);
+        }
+        // Behind a load balancer, the members' own addresses may be unreachable at every reconnect.
+        if (this.#channel?.heartbeat === undefined) this.#pings.forgive();
+        this.#host.move(found, search.reason);
+      },
+    });
+  }
+
+  /** A new connection to the same member helps only if the old one was dropped somewhere along the way. */
+  #isBetter(greeting: HeartbeatParams): boolean {
+    const rank = this.#rank;
+    const isOther = greeting.memberId !== this.#channel?.heartbeat?.memberId;
+    return (
+      rankOf(greeting) > rank &&
+      (isOther || rank === ranks.silent) &&
+      this.#host.isOwnStore(greeting)
+    );
+  }
+
+  #endSearch(hasLeft: boolean): void {
+    const search = this.#search;
+    this.#search = undefined;
+    search?.cancel?.();
+    for (const done of search?.waiting ?? []) done(hasLeft);
+  }
+}
+
+function rankOf(heartbeat: HeartbeatParams | undefined): number {
+  if (heartbeat === undefined) return ranks.silent;
+  if (heartbeat.hasLeader) return ranks.healthy;
+  if (heartbeat.unhealthy === undefined) return ranks.suspect;
+  return heartbeat.unhealthy === 'corrupt' ? ranks.corrupt : ranks.unhealthy;
+}
+
+/** Spaces out an action with exponential backoff, and starts over after a quiet period. */
+class Throttle {
+  /** Actions since the last quiet period. */
+  count = 0;
+  readonly take: () => boolean;
+
+  constructor(clock: Clock, baseMs: number, capMs: number) {
+    let nextAt = -Infinity;
+    this.take = () => {
+      const now = clock.now();
+      if (now < nextAt) return false;
+      if (now > nextAt + capMs) this.count = 0;
+      nextAt = now + backoffMs(this.count++, baseMs, capMs);
+      return true;
+    };
+  }
+}

@@ -1,0 +1,97 @@
+import type { Call } from '../calls/call.ts';
+import type { Clock } from '../clock.ts';
+import type { Channel } from './channel.ts';
+import type { ConnectionSettings } from './connection.ts';
+
+/** A step takes 250 ms with the default of `silenceMs`. */
+const stepsPerSilence = 20;
+const stepsToPing = 2;
+const stepsToAnswer = 5;
+/** Leaves time to try five other endpoints before the connection attempt times out. */
+const stepsToGreet = 3;
+/** A ping waits behind the requests, so each such amount of them adds a step. */
+const bytesPerStep = 128 * 1024;
+/** Each silence within this time adds {@link stepsToAnswer}, so that clients of a slow cluster stay. */
+const recentMs = 30_000;
+
+export interface PingCheckOptions {
+  readonly settings: ConnectionSettings;
+  readonly clock: Clock;
+  callsInFlight(): Iterable<Call>;
+}
+
+/**
+ * Detects a frozen member or a dropped connection while the client waits for a response or a greeting. A member that
+ * only waits for its disk or its leader answers pings. Browsers cannot ping, so they rely on heartbeats alone.
+ *
+ * Silence is counted in steps, because a process that was blocked reads its sockets between two timers.
+ */
+export class PingCheck {
+  readonly stepMs: number;
+  readonly #options: PingCheckOptions;
+  readonly #onSilent: (reason: string) => void;
+  #channel: Channel | undefined;
+  #steps = 0;
+  #isOverdue = false;
+  #overdueAt: number[] = [];
+  #cancelStep: (() => void) | undefined;
+
+  /** @param onSilent called at every step while {@link isSilent} is true. */
+  constructor(options: PingCheckOptions, onSilent: (reason: string) => void) {
+    this.stepMs = options.settings.silenceMs / stepsPerSilence;
+    this.#options = options;
+    this.#onSilent = onSilent;
+  }
+
+  /** False while a write is in flight that would fail with its connection, because a slow member may still answer it. */
+  get isSilent(): boolean {
+    return (
+      this.#isOverdue &&
+      [...this.#options.callsInFlight()].every(({ idempotent, numbered }) => idempotent || numbered)
+    );
+  }
+
+  monitor(channel: Channel | undefined): void {
+    this.#channel = channel;
+    this.receivedData();
+    this.#cancelStep?.();
+    this.#cancelStep = undefined;
+    if (channel?.heartbeat === undefined) this.expectData();
+  }
+
+  expectData(): void {
+    if (this.#cancelStep === undefined && this.#channel?.transport.ping !== undefined)
+      this.#cancelStep = this.#options.clock.after(this.stepMs, () => this.#step());
+  }
+
+  receivedData(): void {
+    this.#steps = 0;
+    this.#isOverdue = false;
+  }
+
+  /** Keeps the latest silence from making the client more patient. */
+  forgive(): void {
+    this.#overdueAt.pop();
+  }
+
+  #step(): void {
+    const { clock, callsInFlight } = this.#options;
+    const calls = [...callsInFlight()];
+    const isGreeted = this.#channel?.heartbeat !== undefined;
+    this.#cancelStep = undefined;
+    if (isGreeted && calls.length === 0) return;
+    this.expectData();
+    if (++this.#steps === stepsToPing && isGreeted) this.#channel?.transport.ping?.();
+    this.#overdueAt = this.#overdueAt.filter((at) => clock.now() - at < recentMs);
+    const bytes = calls.reduce((sum, { frame }) => sum + frame.length, 0);
+    const steps = isGreeted ? stepsToAnswer + Math.floor(bytes / bytesPerStep) : stepsToGreet;
+    if (!this.#isOverdue && this.#steps >= steps + stepsToAnswer * this.#overdueAt.length) {
+      this.#isOverdue = true;
+      this.#overdueAt.push(clock.now());
+    }
+    const problem = isGreeted
+      ? 'stopped responding to calls and pings'
+      : 'did not complete the handshake';
+    if (this.isSilent) this.#onSilent(`the member ${problem}`);
+  }
+}
