@@ -1,0 +1,178 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Maintenance } from '@lockstep/client';
+import { HealthPages } from '../../../server/src/api/json/http/health-pages.ts';
+import { faults, foreverMs } from './faults.ts';
+import { Stage } from './stage.ts';
+
+async function start(t, options = {}) {
+  const log = [];
+  const trace = (line) => log.push(line);
+  const stage = await Stage.start({
+    seed: 1,
+    route: 'member list',
+    role: 'leader',
+    trace,
+    ...options,
+  });
+  t.after(() => stage.close());
+  const { world } = stage;
+  await world.advance(1_000);
+  log.length = 0;
+  const statusCode = async ({ service }, path, query = '') => {
+    const answer = new HealthPages(service).answer({ path, query });
+    await world.advance(50);
+    return (await world.advanceUntil(Promise.race([answer, world.pause(50)])))?.status;
+  };
+  return {
+    stage,
+    world,
+    statusCode,
+    reasons: () => world.members.map(({ service }) => service?.status().unhealthy),
+    count: (event) => log.filter((line) => line.includes(` ${event}: `)).length,
+    clientOf: ({ host }) => world.client(0, { endpoints: host.address, learnEndpoints: false }),
+  };
+}
+
+function hang({ host }) {
+  host.disk.extraLatencyMs = foreverMs;
+}
+
+for (const [reason, role, inject] of [
+  ['disk_stalled', 'leader', (_stage, victim) => hang(victim)],
+  ['disk_stalled', 'follower', (_stage, victim) => hang(victim)],
+  ['disk_full', 'leader', faults['full disk'].inject],
+  ['corrupt', 'leader', faults.corrupt.inject],
+  ['no_data', 'leader', faults['no data yet'].inject],
+  ['no_leader', 'leader', faults.partitioned.inject],
+  ['no_quorum', 'follower', faults['outbound links blocked'].inject],
+]) {
+  test(`[W-17] an idle ${role} reports ${reason} within 30 seconds, and does not lead`, async (t) => {
+    const { stage, world, reasons, statusCode, clientOf, count } = await start(t, { role });
+    const { first } = stage;
+    inject(stage, first);
+    await world.advance(30_000);
+    assert.deepEqual(reasons(), [reason, undefined, undefined]);
+    assert.equal(count('became_leader'), role === 'leader' ? 1 : 0);
+    const codes = [];
+    for (const path of ['/readyz', '/health', '/livez']) codes.push(await statusCode(first, path));
+    assert.deepEqual(codes, [503, 503, 200]);
+    const status = await world.advanceUntil(new Maintenance(clientOf(first)).status());
+    assert.equal(status.unhealthy, reason);
+    assert.notDeepEqual(status.errors, []);
+  });
+}
+
+for (const members of [1, 3]) {
+  test(`when every disk in a cluster of ${members} hangs, each member says so and the leader stays`, async (t) => {
+    const { stage, world, reasons, count, statusCode } = await start(t, { members });
+    world.members.forEach(hang);
+    await world.advance(30_000);
+    assert.deepEqual(reasons(), Array(members).fill('disk_stalled'));
+    assert.deepEqual([count('stepped_down'), count('unhealthy')], [0, members]);
+    assert.equal(await statusCode(stage.first, '/health', 'serializable=true'), 200);
+    assert.equal(await world.advanceUntil(stage.client().get('a')), undefined);
+  });
+}
+
+test('a leader is unhealthy if its only follower answers heartbeats but cannot write', async (t) => {
+  const { stage, world, reasons, statusCode } = await start(t);
+  hang(world.members[1]);
+  world.members[2].host.kill();
+  await assert.rejects(world.advanceUntil(stage.client().put('a', '1')));
+  await world.advance(1_000);
+  assert.deepEqual(reasons(), ['no_quorum', 'disk_stalled', undefined]);
+  assert.equal(await statusCode(stage.first, '/health'), 503);
+});
+
+test('a member stays unhealthy while every write stalls, and recovers with its disk', async (t) => {
+  const { stage, world, reasons, count } = await start(t);
+  const client = stage.bystander();
+  stage.first.host.disk.extraLatencyMs = 1_500;
+  for (let left = 100; left > 0; left--)
+    await world.advanceUntil(Promise.all([client.put('a', '1'), world.pause(200)]));
+  assert.equal(reasons()[0], 'disk_stalled');
+  stage.first.host.disk.extraLatencyMs = 0;
+  await world.advance(4_000);
+  assert.equal(reasons()[0], undefined);
+  assert.deepEqual(['unhealthy', 'healthy', 'became_leader'].map(count), [1, 1, 1]);
+});
+
+test('a member with a full disk hands leadership back each time, without raising the alarm', async (t) => {
+  const { stage, world, count } = await start(t, { role: 'follower' });
+  faults['full disk'].inject(stage, stage.first);
+  await world.advance(6_000);
+  for (let left = 3; left > 0; left--) {
+    world.leader.host.member.moveLeader(stage.first.service.status().memberId, () => {});
+    await world.advance(2_000);
+    assert.notEqual(world.leader, stage.first);
+  }
+  assert.deepEqual([count('became_leader'), count('alarm_raised')], [6, 0]);
+});
+
+for (const fault of ['corrupt', 'hung disk', 'frozen']) {
+  test(`a sick leader passes over a successor with a fault of its own (${fault})`, async (t) => {
+    const { stage, world, count } = await start(t, { members: 5 });
+    const { raft } = stage.first.host.member;
+    const next = raft.membership.voters.find((id) => id !== raft.id);
+    faults[fault].inject(
+      stage,
+      world.members.find(({ host }) => host.member.raft.id === next),
+    );
+    await world.advance(1_000);
+    faults.corrupt.inject(stage, stage.first);
+    await world.advance(500);
+    assert.deepEqual(
+      [count('became_leader'), world.leader.service.status().unhealthy],
+      [1, undefined],
+    );
+  });
+}
+
+test('[W-17] a member without data rejects watches', async (t) => {
+  const { stage, world, clientOf } = await start(t);
+  faults['no data yet'].inject(stage, stage.first);
+  const started = t.mock.fn();
+  clientOf(stage.first)
+    .watch({ key: 'a' })
+    .ready()
+    .then(started, () => {});
+  await world.advance(5_000);
+  assert.equal(started.mock.callCount(), 0);
+});
+
+test('a client that knows only a member with a full disk can still write and watch', async (t) => {
+  const { stage, world, clientOf } = await start(t);
+  faults['full disk'].inject(stage, stage.first);
+  await world.advance(10_000);
+  const client = clientOf(stage.first);
+  const cache = await world.advanceUntil(stage.libraries.client.LiveCache.open(client, 'a'));
+  await world.advanceUntil(client.put('a', '1'));
+  await world.advance(5_000);
+  assert.deepEqual([cache.get('a')?.value, cache.isStale], ['1', false]);
+});
+
+test('probing an idle disk leaves its files unchanged', async (t) => {
+  const { stage, world } = await start(t, { members: 1 });
+  const { disk } = stage.first.host;
+  const contents = () => disk.list().map((name) => disk.open(name, 'read').read(0, Infinity));
+  const [before, { writes }] = [contents(), disk.counts];
+  await world.advance(31_000);
+  assert.equal(disk.counts.writes - writes, 2);
+  assert.deepEqual(contents(), before);
+});
+
+test('a write that arrives during a probe survives a power failure', async (t) => {
+  const { stage, world } = await start(t, { members: 1 });
+  const { host } = stage.first;
+  const client = stage.client();
+  await world.advanceUntil(client.put('a', '1'));
+  host.disk.extraLatencyMs = 500;
+  await world.advanceUntil(() => !host.member.wal.isIdle);
+  host.disk.extraLatencyMs = 0;
+  await world.advanceUntil(client.put('a', '2'));
+  await world.advance(2_000);
+  host.kill();
+  host.start();
+  assert.equal((await world.advanceUntil(client.get('a')))?.value, '2');
+});
