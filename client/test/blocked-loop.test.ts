@@ -40,6 +40,7 @@ for (const [timeoutMs, blockedMs] of [
   [5_000, 8_000],
   [5_000, 100_000],
   [200, 201],
+  [50, 60],
 ]) {
   test(`calls with a timeout of ${timeoutMs} ms survive a block of ${blockedMs} ms`, async (t) => {
     const { member, clock, client } = await start(t, { callTimeoutMs: timeoutMs });
@@ -93,6 +94,28 @@ test('a call times out on schedule when the event loop is merely busy', async (t
   await turn();
   for (let left = 25; left > 0; left--) block(clock, 200);
   assert.ok((await outcome()) instanceof DeadlineError);
+});
+
+for (const [timeoutMs, sliceMs] of [
+  [500, 60],
+  [50, 30],
+  [1_000, 150],
+]) {
+  test(`work in slices of ${sliceMs} ms extends a timeout of ${timeoutMs} ms by one slice at most`, async (t) => {
+    const { member, clock, client } = await start(t, neverSilent);
+    member.hold();
+    const outcome = outcomeOf(client.get('a', { timeoutMs }));
+    await turn();
+    for (let ms = 0; ms < timeoutMs + sliceMs; ms += sliceMs) block(clock, sliceMs);
+    assert.ok((await outcome()) instanceof DeadlineError);
+  });
+}
+
+test('a call with a short timeout survives several long blocks', async (t) => {
+  const { clock, client } = await start(t, neverSilent);
+  const get = client.get('a', { timeoutMs: 500 });
+  for (let left = 5; left > 0; left--) block(clock, 250);
+  await get;
 });
 
 test('a call times out when the event loop is blocked again and again', async (t) => {

@@ -9,6 +9,8 @@ const checksPerTimeout = 20;
 const checkIntervalMsMin = 10;
 /** Later blocks count toward the timeout, so that a loop that keeps blocking cannot wait forever. */
 const blocksMax = 20;
+/** Recurring gaps up to this length mean that the event loop is busy, but still reads its sockets. */
+const busyGapMsMax = 200;
 
 export interface Deadline {
   readonly timeoutMs: number;
@@ -28,7 +30,9 @@ function checkIntervalMs({ timeoutMs }: Deadline): number {
  */
 export function checkDeadline(deadline: Deadline, now: number): number {
   const gapMs = now - deadline.checkedAt;
-  if (gapMs > 2 * checkIntervalMs(deadline) && deadline.blocks < blocksMax) {
+  // The first gap has no floor, because a single short block can use up a short timeout.
+  const floorMs = deadline.blocks > 0 ? busyGapMsMax : 0;
+  if (gapMs > Math.max(floorMs, 2 * checkIntervalMs(deadline)) && deadline.blocks < blocksMax) {
     deadline.deadlineAt += gapMs;
     deadline.blocks++;
   }
