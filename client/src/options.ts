@@ -46,7 +46,10 @@ export interface ClientOptions {
    * connection. Default 5,000.
    */
   readonly callTimeoutMs?: number | undefined;
-  /** Timeout for each connection attempt in milliseconds. Default 2,000. */
+  /**
+   * Timeout for each connection attempt in milliseconds. Default 2,000. If an `auth` or `tls`
+   * callback takes longer, the next attempt uses its result, and later calls to it get more time.
+   */
   readonly connectTimeoutMs?: number | undefined;
   /** Also connect to members from the cluster's member list. Default true. */
   readonly learnEndpoints?: boolean | undefined;
