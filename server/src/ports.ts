@@ -88,6 +88,8 @@ export interface Clock {
 /** A framed, ordered, bidirectional connection to another member. Frames arrive complete or not at all. */
 export interface PeerLink {
   readonly address: string;
+  /** The IP address of the other end, once it is connected. */
+  readonly remoteIp?: string | undefined;
   /**
    * Passes a frame to the operating system before it returns, so that the caller may then block. If that is not possible,
    * queues the frame. The caller must check {@link queuedBytes} to limit the queue.
@@ -110,8 +112,11 @@ export interface PeerLinkHandler {
 }
 
 export interface PeerNetwork {
-  /** Tries once to connect to `address` (host:port). */
-  dial(address: string, handler: PeerLinkHandler): PeerLink;
+  /**
+   * Tries once to connect to `address` (host:port).
+   * @param ip replaces the DNS lookup of a hostname. The certificate must still match that name.
+   */
+  dial(address: string, handler: PeerLinkHandler, ip?: string): PeerLink;
   accept(onLink: (link: PeerLink) => PeerLinkHandler): void;
 }
 

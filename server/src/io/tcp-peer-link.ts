@@ -48,6 +48,11 @@ export class TcpPeerLink implements PeerLink {
     this.#frameBytesMax = Math.min(options.frameBytesMax, first);
   }
 
+  get remoteIp(): string | undefined {
+    // A dual-stack listener reports IPv4 addresses in their IPv6 form.
+    return this.#socket.remoteAddress?.replace(/^::ffff:(?=\d+\.)/, '');
+  }
+
   start(handler: PeerLinkHandler): void {
     this.#handler = handler;
     const socket = this.#socket;

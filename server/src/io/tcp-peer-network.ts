@@ -62,17 +62,17 @@ export class TcpPeerNetwork implements PeerNetwork {
     return { host: bound.address, port: bound.port };
   }
 
-  dial(address: string, handler: PeerLinkHandler): PeerLink {
+  dial(address: string, handler: PeerLinkHandler, ip?: string): PeerLink {
     const parsed = parseAddress(address);
     const target = parsed?.port === 0 ? undefined : parsed;
     const identity = this.#options.tls;
     const isDialed = target !== undefined && !this.#closed;
-    const socket = isDialed && identity ? dialTls(target, identity) : new net.Socket();
+    const socket = isDialed && identity ? dialTls(target, identity, ip) : new net.Socket();
     const link = this.#link(socket, address, 'dialed');
     link.start(handler);
     if (this.#closed) link.fail('this member is shutting down');
     else if (target === undefined) link.fail(`"${address}" is not a valid host:port address`);
-    else if (identity === undefined) socket.connect(target);
+    else if (identity === undefined) socket.connect(target.port, ip ?? target.host);
     return link;
   }
 
@@ -170,11 +170,17 @@ export class TcpPeerNetwork implements PeerNetwork {
 }
 
 /** Uses the certificate of the last refresh. A new certificate is used for the next connection. */
-function dialTls(target: { host: string; port: number }, identity: TlsIdentity): tls.TLSSocket {
+function dialTls(
+  target: { host: string; port: number },
+  identity: TlsIdentity,
+  ip: string | undefined,
+): tls.TLSSocket {
   identity.refresh().catch(identityFailed);
   const socket: tls.TLSSocket = tls.connect({
     ...identity.context,
-    ...target,
+    host: ip ?? target.host,
+    port: target.port,
+    // Node verifies the certificate against this name, if there is one.
     servername: net.isIP(target.host) === 0 ? target.host : undefined,
     rejectUnauthorized: identity.requiresCertificate,
   });

@@ -26,7 +26,7 @@ interface Ends {
   readonly refused: string[];
   readonly frames: Uint8Array[];
   /** Resolves with the first received frame, or the reason why the link was closed. */
-  dial(options: TcpPeerNetworkOptions): Promise<Uint8Array | string>;
+  dial(options: TcpPeerNetworkOptions, name?: string): Promise<Uint8Array | string>;
 }
 
 async function listening(t: TestContext, options: TcpPeerNetworkOptions): Promise<Ends> {
@@ -42,16 +42,17 @@ async function listening(t: TestContext, options: TcpPeerNetworkOptions): Promis
     },
   }));
   const { port } = await server.listen('127.0.0.1', 0);
-  const dial = (dialing: TcpPeerNetworkOptions): Promise<Uint8Array | string> => {
+  const dial = (dialing: TcpPeerNetworkOptions, name?: string): Promise<Uint8Array | string> => {
     const network = new TcpPeerNetwork(dialing);
     t.after(() => network.close());
     return new Promise((resolve) => {
-      const link = network.dial(`127.0.0.1:${port}`, {
+      const handler: PeerLinkHandler = {
         ...quiet,
         opened: () => link.send(Uint8Array.of(1, 2, 3)),
         frame: resolve,
         closed: resolve,
-      });
+      };
+      const link = network.dial(`${name ?? '127.0.0.1'}:${port}`, handler, name && '127.0.0.1');
     });
   };
   return { port, refused, frames, dial };
@@ -123,6 +124,18 @@ test('a listening member needs a certificate of the same CA and for its address'
   const other = await listening(t, await tlsOf(authority, named));
   assert.match(String(await other.dial(own)), /it covers DNS:a\.example, but not 127\.0\.0\.1/);
   assert.deepEqual([...foreign.frames, ...misplaced.frames, ...other.frames], []);
+});
+
+test('a member dialed at a given IP address needs a certificate for its advertised name', async (t) => {
+  const authority = new TestAuthority(t);
+  const own = await tlsOf(authority, authority.issue('b'));
+  const dial = async (host: string): Promise<Uint8Array | string> => {
+    const a = await listening(t, await tlsOf(authority, authority.issue('a', { hosts: [host] })));
+    return a.dial(own, 'a.test');
+  };
+  assert.deepEqual(await dial('a.test'), Uint8Array.of(1, 2, 3));
+  for (const host of ['c.test', '127.0.0.1'])
+    assert.match(String(await dial(host)), /but not a\.test/);
 });
 
 test('only members with an allowed name are accepted, on both sides of a link', async (t) => {

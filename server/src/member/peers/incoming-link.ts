@@ -8,6 +8,7 @@ import {
   type Presence,
   type RefusalKind,
 } from './frame.ts';
+import type { Source } from './source-probe.ts';
 import type { PeerTraffic } from './traffic.ts';
 
 export interface Refusal {
@@ -60,6 +61,15 @@ export class IncomingLink {
   /** The peer address in the dialer's hello; '' before the hello. */
   get peerAddress(): string {
     return this.#other?.peerAddress ?? '';
+  }
+
+  /** Where the dialer connects from. Undefined unless it advertises a hostname, which can be stale. */
+  get source(): Source | undefined {
+    const ip = this.#link.remoteIp;
+    if (this.#other === undefined || ip === undefined) return undefined;
+    const { name, peerAddress: address } = this.#other;
+    const advertisesIp = /^(\[|[\d.]+:)/.test(address);
+    return advertisesIp ? undefined : { name, address, ip };
   }
 
   handler(): PeerLinkHandler {

@@ -116,7 +116,7 @@ export class Links {
       if (wanted.has(peer.id) || this.#events.isInRaftConfiguration(peer.id)) continue;
       // Do not notify other dialers: this member may not have applied their addition yet.
       if (this.#listed.delete(peer.id)) this.#notifyRemoved(peer.id);
-      peer.disconnect('it is no longer a member');
+      peer.close('it is no longer a member');
       this.#peers.delete(peer.id);
     }
     for (const id of wanted) if (!this.#peers.has(id)) this.#peers.set(id, this.#peer(id));
@@ -151,6 +151,8 @@ export class Links {
     return new Peer(memberId, this.#network, {
       monotonicMs: () => this.#events.monotonicMs(),
       addresses: () => this.#addressesOf(memberId),
+      source: () => this.#linkFrom(memberId)?.source,
+      presence: () => this.#events.presence(),
       introduce: () => this.#events.introduce(),
       requestTotals: () => this.requestTotals?.(),
       timeTold: (peer, wallMs) => this.#events.timeTold(peer, wallMs),
@@ -302,8 +304,16 @@ export class Links {
 
   /** Returns true if a member has closed its link to this one, and takes no new one: its process has probably ended. */
   isGone(memberId: string): boolean {
-    if (this.peer(memberId)?.hasFailedDial !== true) return false;
-    return ![...this.#incoming].some((incoming) => incoming.memberId === memberId);
+    return this.peer(memberId)?.hasFailedDial === true && !this.hasLinkFrom(memberId);
+  }
+
+  /** Returns true if the link on which another member sends to this one is open. */
+  hasLinkFrom(memberId: string): boolean {
+    return this.#linkFrom(memberId) !== undefined;
+  }
+
+  #linkFrom(memberId: string): IncomingLink | undefined {
+    return [...this.#incoming].find((incoming) => incoming.memberId === memberId);
   }
 
   /** Returns the peers that were dialed and have no link. */
@@ -342,7 +352,7 @@ export class Links {
   }
 
   close(): void {
-    for (const peer of this.#peers.values()) peer.disconnect('this member is shutting down');
+    for (const peer of this.#peers.values()) peer.close('this member is shutting down');
     this.#peers.clear();
     for (const incoming of [...this.#incoming]) incoming.close();
   }

@@ -16,6 +16,7 @@ test('the problem of a peer is the error of its last dial', () => {
   const peer = new Peer('b', network, {
     monotonicMs: () => 0,
     addresses: () => ['b:1'],
+    source: () => undefined,
     introduce: (): Introduction => assert.fail(),
     requestTotals: () => undefined,
     welcomed: () => undefined,

@@ -1,8 +1,15 @@
 import { DecodeError } from '../../core/base/codec.ts';
 import type { Message } from '../../core/raft/message.ts';
 import type { RequestTotals } from '../../metrics/readings.ts';
-import type { PeerLink, PeerNetwork } from '../../ports.ts';
-import { decodeFrame, encodeFrame, type Introduction, type PeerFrame } from './frame.ts';
+import type { PeerLink, PeerLinkHandler, PeerNetwork } from '../../ports.ts';
+import {
+  decodeFrame,
+  encodeFrame,
+  type Introduction,
+  type PeerFrame,
+  type Presence,
+} from './frame.ts';
+import { type Source, SourceProbe } from './source-probe.ts';
 import { PeerTraffic } from './traffic.ts';
 
 /** Above this number of unsent bytes per peer, Raft messages are dropped. Raft repeats them where necessary. */
@@ -18,6 +25,8 @@ export interface PeerEvents {
   monotonicMs(): number;
   /** Returns the possible addresses (host:port) before each dial; empty if none is known. */
   addresses(): readonly string[];
+  source(): Source | undefined;
+  presence(): Presence;
   introduce(): Introduction;
   /** Returns what to send with a ping. */
   requestTotals(): RequestTotals | undefined;
@@ -45,6 +54,12 @@ export class Peer {
   readonly traffic = new PeerTraffic();
   readonly #network: PeerNetwork;
   readonly #events: PeerEvents;
+  readonly #probe: SourceProbe;
+  /**
+   * Where the probe found the peer. It overrides DNS until a dial fails, so that the redial after a
+   * crash reaches the right host and triggers a fast failover.
+   */
+  #foundAt: Source | undefined;
   #address = '';
   #link: PeerLink | undefined;
   #state: 'down' | 'handshake' | 'up' = 'down';
@@ -69,6 +84,15 @@ export class Peer {
     this.id = id;
     this.#network = network;
     this.#events = events;
+    this.#probe = new SourceProbe(network, {
+      presence: () => events.presence(),
+      candidate: () => this.#untriedSource(),
+      confirmed: (source) => {
+        this.#disconnect(`the peer has moved to ${source.ip}`);
+        this.#foundAt = source;
+        this.dialNow();
+      },
+    });
   }
 
   /** The last dialed address; '' before the first dial. */
@@ -92,9 +116,18 @@ export class Peer {
   tick(): void {
     this.#downTicks = this.isUp ? 0 : this.#downTicks + 1;
     if (this.#downTicks === unreachableTicks) this.#events.unreachable(this);
+    this.#probe.tick();
     if (this.#link !== undefined) return this.#checkLink();
     if (--this.#redialInTicks > 0) return;
     this.#dial();
+  }
+
+  #untriedSource(): Source | undefined {
+    // A host that vanishes leaves its links open, so a missed ping counts as well.
+    if (this.isUp && this.#silentTicks <= pingTicks) return undefined;
+    const source = this.#events.source();
+    const dialedIp = this.#foundAt?.ip ?? this.#link?.remoteIp;
+    return source?.ip === dialedIp ? undefined : source;
   }
 
   #checkLink(): void {
@@ -103,7 +136,7 @@ export class Peer {
     if (queued < this.#lastQueued) this.#silentTicks = 0;
     this.#lastQueued = queued;
     this.#silentTicks++;
-    if (this.#silentTicks > silentTicksMax) this.disconnect('the peer is not responding');
+    if (this.#silentTicks > silentTicksMax) this.#disconnect('the peer is not responding');
     else if (this.#silentTicks % pingTicks === 0) this.ping();
   }
 
@@ -143,14 +176,15 @@ export class Peer {
     const addresses = this.#events.addresses();
     // Try all addresses in turn. If no address is known, try the last one again.
     const next = (addresses.indexOf(this.#address) + 1) % addresses.length;
-    this.#address = addresses[next] ?? this.#address;
+    this.#address = this.#foundAt?.address ?? addresses[next] ?? this.#address;
     if (this.#address === '') return;
-    const link = this.#network.dial(this.#address, {
+    const handler: PeerLinkHandler = {
       opened: () => this.#opened(link),
       frame: (bytes) => this.#frame(link, bytes),
       drained: () => this.#events.drained(this),
       closed: (reason) => this.#closed(link, reason),
-    });
+    };
+    const link = this.#network.dial(this.#address, handler, this.#foundAt?.ip);
     this.#link = link;
     this.#state = 'handshake';
     this.#silentTicks = 0;
@@ -170,13 +204,13 @@ export class Peer {
       this.#receive(decodeFrame(bytes));
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;
-      this.disconnect(`invalid frame: ${error.message}`);
+      this.#disconnect(`invalid frame: ${error.message}`);
     }
   }
 
   #receive(frame: PeerFrame): void {
     if (frame.type === 'refusal') {
-      this.disconnect(frame.sentence);
+      this.#disconnect(frame.sentence);
       return this.#events.refused(this, frame);
     }
     if (frame.type === 'pong') {
@@ -185,7 +219,7 @@ export class Peer {
     }
     if (frame.type !== 'welcome') return this.#events.answer(this, frame);
     const problem = this.#events.welcomed(this, frame.self);
-    if (problem !== undefined) return this.disconnect(problem);
+    if (problem !== undefined) return this.#disconnect(problem);
     this.#state = 'up';
     this.hasFailedDial = false;
     this.#redialPause = 1;
@@ -205,12 +239,18 @@ export class Peer {
     this.#messages = [];
     this.problem = reason;
     this.hasFailedDial = !wasUp;
+    if (!wasUp) this.#foundAt = undefined;
     if (wasUp) this.#events.down(this);
     else this.#events.dialFailed(this);
   }
 
+  close(reason: string): void {
+    this.#probe.cancel();
+    this.#disconnect(reason);
+  }
+
   /** Closes the link. A later tick dials again. */
-  disconnect(reason: string): void {
+  #disconnect(reason: string): void {
     const link = this.#link;
     if (link === undefined) return;
     this.problem = reason;
