@@ -364,7 +364,7 @@ export interface MemberInfo {
   readonly promotes?: boolean | undefined;
   /** The member that will be removed when this learner is promoted. */
   readonly replaces?: MemberId | undefined;
-  /** Reported only by a gateway, which leaves `clientAddress` empty. */
+  /** A gateway, which leaves `clientAddress` empty, reports this for every member. A member reports it only for unhealthy ones. */
   readonly health?: MemberHealth | undefined;
 }
 

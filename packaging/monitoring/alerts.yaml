@@ -9,6 +9,15 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} is unreachable.'
 
+      # A member without a leader raises LockstepNoLeader, and a slow new member raises LockstepLearnerStuck.
+      # Gateways report cluster version 0.
+      - alert: LockstepMemberUnhealthy
+        expr: lockstep_unhealthy{reason!~"no_leader|no_data"} == 1 and on (job, instance) lockstep_cluster_version > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.instance }} is unhealthy ({{ $labels.reason }}). Run "lockstep status --cluster" for details.'
+
       # Members that are down cannot report that they have no leader.
       - alert: LockstepMajorityDown
         expr: >-

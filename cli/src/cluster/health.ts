@@ -1,4 +1,4 @@
-import type { Client } from '@lockstep/client';
+import type { Client, StatusResult } from '@lockstep/client';
 import {
   type Answer,
   type Context,
@@ -41,7 +41,7 @@ export function healthVerb(path: string): Verb {
     summary: 'check the health of each endpoint',
     description:
       'Sends a linearizable read, which requires a quorum, to each endpoint. Exits with 0 if ' +
-      'every read succeeds and no member has detected a split brain.',
+      'every read succeeds, and no member reports that it is unhealthy or has detected a split brain.',
     options: {
       '--cluster': 'check every member of the cluster',
       '--alive':
@@ -105,10 +105,10 @@ function withIdsChecked(probes: readonly Probe[], checked: CheckedCluster): Find
   });
 }
 
-/** Returns the faults that a gateway has found among its members. */
+/** Returns the faults of members that have no endpoint to check, as behind a gateway. */
 function hiddenFaults({ members }: CheckedCluster): Finding[] {
-  return members.flatMap(({ name, memberId, health }) =>
-    health?.fault === undefined
+  return members.flatMap(({ name, memberId, endpoint, health }) =>
+    health?.fault === undefined || endpoint !== undefined
       ? []
       : { endpoint: name || memberId, healthy: false, tookMs: 0, reason: health.fault },
   );
@@ -129,8 +129,6 @@ async function probe(context: Context, endpoint: string): Promise<Probe> {
   let reason = '';
   let header: Ids | undefined;
   try {
-    const check = (client: Client): Promise<[Ids, string]> =>
-      Promise.all([read(client), secondStore(client)]);
     [header, reason] = await withClient(context, check, { endpoints: [endpoint] });
   } catch (error) {
     // Join the lines for a table cell.
@@ -141,16 +139,29 @@ async function probe(context: Context, endpoint: string): Promise<Probe> {
   return { finding: { endpoint, healthy: reason === '', tookMs, reason }, header };
 }
 
-/** Returns '' if the member knows of no second store. */
-async function secondStore(client: Client): Promise<string> {
+/** Returns who has answered, and why that member is unhealthy; '' if it is healthy. */
+async function check(client: Client): Promise<[Ids, string]> {
+  const { describeUnhealthy } = await import('@lockstep/client/internal/base');
+  const status = await statusOf(client);
+  // Without a leader, the read waits for an election in progress.
+  if (status?.unhealthy !== undefined && status.leaderId !== null)
+    return [status.header, describeUnhealthy(status.unhealthy, status.name)];
+  const header = await read(client);
+  if (status?.otherStores === undefined) return [header, ''];
+  const addresses = status.otherStores.join(' and ');
+  return [
+    header,
+    `split brain: a second cluster is accepting writes at peer address ${addresses}; stop the members of the cluster that should not be running`,
+  ];
+}
+
+async function statusOf(client: Client): Promise<StatusResult | undefined> {
   const { DeniedError, Maintenance } = await import('@lockstep/client');
   try {
-    const { otherStores } = await new Maintenance(client).status();
-    if (otherStores === undefined) return '';
-    return `split brain: a second cluster is accepting writes at peer address ${otherStores.join(' and ')}; stop the members of the cluster that should not be running`;
+    return await new Maintenance(client).status();
   } catch (error) {
     // An etcd behind a gateway may tell its status only to root.
-    if (error instanceof DeniedError) return '';
+    if (error instanceof DeniedError) return undefined;
     throw error;
   }
 }

@@ -9,7 +9,7 @@ export { noLeaderProblem } from './no-leader-problem.ts';
 export { whenAborted } from './shared-listener.ts';
 export { shellQuoted } from './shell-quoted.ts';
 export { backoffMs, parseDuration } from './time-spans.ts';
-export { describeUnhealthy, type UnhealthyReason } from './unhealthy.ts';
+export { describeUnhealthy, type UnhealthyReason, unhealthyReasons } from './unhealthy.ts';
 export {
   endpointsIn,
   type Given,

@@ -1,18 +1,21 @@
-import { noLeaderProblem } from './no-leader-problem.ts';
-
-const descriptions = {
-  corrupt: "this member's data has diverged from the rest of the cluster",
-  disk_stalled: "writes to this member's disk have stalled",
-  no_data: 'this member has no data yet',
-  no_leader: noLeaderProblem,
-  no_quorum: "this member's writes are not reaching a quorum",
-  disk_full: "this member's disk is nearly full",
+const problems = {
+  corrupt: 'is corrupt: its data has diverged from the rest of the cluster',
+  disk_stalled: 'has a disk that is not completing writes',
+  disk_full: 'is almost out of disk space',
+  no_data: 'has no data yet',
+  no_leader: 'has no leader',
+  no_quorum: 'cannot get writes committed by a quorum',
 } as const;
 
 /** The values of `unhealthy` in a member's status and heartbeats. */
-export type UnhealthyReason = keyof typeof descriptions;
+export type UnhealthyReason = keyof typeof problems;
+
+export function unhealthyReasons(): UnhealthyReason[] {
+  return Object.keys(problems) as UnhealthyReason[];
+}
 
 /** Also accepts the reasons that a later version may add. */
-export function describeUnhealthy(reason: string): string {
-  return descriptions[reason as UnhealthyReason] ?? `this member is unhealthy (${reason})`;
+export function describeUnhealthy(reason: string, memberName?: string): string {
+  const problem = problems[reason as UnhealthyReason] ?? `is unhealthy (${reason})`;
+  return `${memberName === undefined ? 'this member' : `member ${memberName}`} ${problem}`;
 }

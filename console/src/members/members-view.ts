@@ -36,7 +36,7 @@ function card({ cluster, rates, now }: Console, member: MemberInfo): TemplateRes
   const down = cluster.down.find((one) => one.member === member);
   const isOwn = member.memberId === status?.header.memberId;
   const isLeader = member.memberId === leader?.memberId;
-  const role = down ? 'down' : isLeader ? 'leader' : member.isLearner ? 'learner' : 'follower';
+  const role = down ? down.state : isLeader ? 'leader' : member.isLearner ? 'learner' : 'follower';
   const alarms = status?.alarms.filter(({ memberId }) => memberId === member.memberId) ?? [];
   const origin = isOwn || down ? undefined : originOf(member);
   const address = member.clientAddress || '–';
@@ -56,7 +56,12 @@ function card({ cluster, rates, now }: Console, member: MemberInfo): TemplateRes
     </li>`;
 }
 
-function outage({ since, reason }: DownMember, seenFrom: string, now: number): TemplateResult {
+function outage(
+  { state, since, reason }: DownMember,
+  seenFrom: string,
+  now: number,
+): TemplateResult {
+  if (state === 'unhealthy') return html`<p class="fault">${failureText(reason)}</p>`;
   // The time is calculated at each poll, so its seconds would jump.
   const when =
     since === undefined

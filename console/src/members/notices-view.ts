@@ -5,7 +5,7 @@ import type { Console } from '../console.ts';
 import { fragmentOf } from '../page/address.ts';
 import { isBelowPath, isOtherCluster, pageBase } from '../page/site.ts';
 import { clockText, failureText } from '../page/wording.ts';
-import { consequenceOf } from './outage.ts';
+import { consequenceOf, statesOf } from './outage.ts';
 
 export const alarmMeanings = {
   nospace:
@@ -51,7 +51,7 @@ function clusterNotices(console: Console): readonly TemplateResult[] {
   if (down.length > 0) {
     const names = down.map(({ member }) => member.name || member.peerAddress).join(', ');
     lines.push(html`
-      <p class="notice bad"><strong>${down.length === 1 ? `Member ${names} is` : `Members ${names} are`} down.</strong>
+      <p class="notice bad"><strong>${down.length === 1 ? `Member ${names} is` : `Members ${names} are`} ${statesOf(down)}.</strong>
         ${consequenceOf(members, down)} ${moved(console)}</p>`);
   }
   if (status.leaderId === null) {

@@ -3,22 +3,34 @@ import { countOf } from '../page/wording.ts';
 
 export interface DownMember {
   readonly member: MemberInfo;
-  /** Milliseconds since the Unix epoch; undefined behind a gateway to an etcd. */
+  /** An unhealthy member is running, but cannot do its job. */
+  readonly state: 'down' | 'unhealthy';
+  /** Milliseconds since the Unix epoch; undefined if unknown. */
   readonly since: number | undefined;
   readonly reason: string | undefined;
 }
 
-/** Returns the members that the connected member or gateway cannot reach. */
+/** Returns the members that the connected member or gateway cannot reach, or knows to be unhealthy. */
 export function downMembers(status: StatusResult, members: readonly MemberInfo[]): DownMember[] {
   return members.flatMap((member): DownMember[] => {
     const link = status.unreachable?.find(({ memberId }) => memberId === member.memberId);
     if (link === undefined) {
+      // Without a leader, every member is unhealthy, and naming them would hide those that are down.
+      if (status.leaderId === null && member.clientAddress !== '') return [];
       const reason = member.health?.fault;
-      return reason === undefined ? [] : [{ member, since: undefined, reason }];
+      // A gateway hides the addresses, and has no applied index for a member that does not respond.
+      const isRunning = member.clientAddress !== '' || member.health?.appliedIndex !== undefined;
+      const state = isRunning ? 'unhealthy' : 'down';
+      return reason === undefined ? [] : [{ member, state, since: undefined, reason }];
     }
     const reason = status.errors.find((error) => error.includes(` ${member.peerAddress}: `));
-    return [{ member, since: status.timeMs - link.forMs, reason }];
+    return [{ member, state: 'down', since: status.timeMs - link.forMs, reason }];
   });
+}
+
+/** Returns "down", "unhealthy" or "down or unhealthy". */
+export function statesOf(down: readonly DownMember[]): string {
+  return [...new Set(down.map(({ state }) => state))].sort().join(' or ');
 }
 
 /** Says how many more members the cluster can lose. */

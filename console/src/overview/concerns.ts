@@ -39,8 +39,12 @@ function memberConcerns({ status, members, down }: ClusterBoard): Concern[] {
           ),
         ]
       : []),
-    ...down.map(({ member, since }) =>
-      concern(`Member ${member.name || member.peerAddress} is down`, advice, since),
+    ...down.map(({ member, state, since, reason }) =>
+      concern(
+        `Member ${member.name || member.peerAddress} is ${state}`,
+        state === 'down' ? advice : `Check its host and its log, because ${reason}.`,
+        since,
+      ),
     ),
     ...(status?.alarms ?? []).map(({ memberId, alarm }) =>
       concern(`Member ${nameOf(memberId)} has raised a ${alarm} alarm`, alarmMeanings[alarm]),

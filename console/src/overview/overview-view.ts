@@ -4,6 +4,7 @@ import { repeat } from 'lit-html/directives/repeat.js';
 import { actionButtons } from '../actions/action-view.ts';
 import type { Console } from '../console.ts';
 import { locksShown } from '../locks/lock-board.ts';
+import { statesOf } from '../members/outage.ts';
 import { fragmentOf, type View, viewAddress } from '../page/address.ts';
 import { usesList } from '../page/first-steps.ts';
 import { icon } from '../page/icons.ts';
@@ -120,7 +121,7 @@ function tiles({ cluster, fleet, locks, keys, isChecking }: Console): TemplateRe
       'Members',
       members.length || undefined,
       down.length > 0
-        ? `${down.length} down`
+        ? `${down.length} ${statesOf(down)}`
         : leader
           ? `leader: ${leader.name}`
           : 'no known leader',

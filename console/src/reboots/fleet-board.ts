@@ -207,6 +207,7 @@ export class FleetBoard {
  */
 function memberFaultOf({ status, members }: ClusterBoard): string | undefined {
   if (status?.leaderId === null) return 'the cluster has no leader';
-  const voters = members.filter(({ isLearner }) => !isLearner).length;
-  return voters === 0 ? undefined : voterFault(voters);
+  const voters = members.filter(({ isLearner }) => !isLearner);
+  if (voters.length === 0) return undefined;
+  return voterFault(voters.length) ?? voters.find(({ health }) => health?.fault)?.health?.fault;
 }

@@ -1,4 +1,4 @@
-import { describeUnhealthy, noLeaderProblem } from '@lockstep/client/internal/base';
+import { noLeaderProblem } from '@lockstep/client/internal/base';
 import type { ErrorCode, Once } from '@lockstep/client/protocol';
 import { InvariantError } from '../core/base/assert.ts';
 import { ClusterVersionError } from '../core/cluster/cluster-version.ts';
@@ -304,15 +304,12 @@ export class Member {
     const nameOf = (id: string): string => this.#machine.members.get(id)?.name || id;
     const problems = [
       ...this.strangers.problems(),
+      ...this.health.problems(nameOf),
       ...this.links.problems(),
       ...this.background.problems(nameOf),
       ...this.losses.problems(this.#clock.monotonicMs(), nameOf),
       ...this.time.problems(nameOf),
     ];
-    const { reason } = this.health;
-    // The other reasons have more detailed entries.
-    if (reason === 'disk_stalled' || reason === 'no_quorum')
-      problems.push(describeUnhealthy(reason));
     if (this.wal.warning !== undefined) problems.push(this.wal.warning);
     if (!this.joined)
       problems.push('this member cannot vote yet and is waiting for the other members');
@@ -552,6 +549,7 @@ export class Member {
   #linksEvents(): LinksEvents {
     return {
       quotaBytes: this.options.quotaBytes,
+      unhealthy: () => this.health.announced,
       diskBytes: () => this.disk.snapshotBytesMax,
       monotonicMs: () => this.#clock.monotonicMs(),
       wallMs: () => this.#clock.wallMs(),
@@ -585,22 +583,7 @@ export class Member {
           });
         });
       },
-      lookedUp: (link) => {
-        // A member that has not joined does not know the cluster either.
-        if (!this.joined) return link.close();
-        this.readIndex((error) => {
-          if (error !== undefined) return link.close();
-          const { clusterId } = this.options;
-          const members = this.machine.members
-            .list()
-            .map(({ directoryId, promotion, ...record }) => ({
-              ...record,
-              isBound: directoryId !== '',
-              replaces: promotion?.replaces ?? '',
-            }));
-          link.answer({ type: 'lookupReply', clusterId, members });
-        });
-      },
+      lookedUp: (link) => this.#lookedUp(link),
       answer: (peer, frame) => {
         if (frame.type === 'snapshotReply') this.snapshots.replied(peer, frame.ok);
         else if (frame.type === 'inquiryReply') {
@@ -642,6 +625,21 @@ export class Member {
       refused: (peer, refusal) => this.#refused(peer, refusal),
       drained: (peer) => this.snapshots.drained(peer),
     };
+  }
+
+  #lookedUp(...[link]: Parameters<LinksEvents['lookedUp']>): void {
+    // A member that has not joined does not know the cluster either.
+    if (!this.joined) return link.close();
+    this.readIndex((error) => {
+      if (error !== undefined) return link.close();
+      const { clusterId } = this.options;
+      const members = this.machine.members.list().map(({ directoryId, promotion, ...record }) => ({
+        ...record,
+        isBound: directoryId !== '',
+        replaces: promotion?.replaces ?? '',
+      }));
+      link.answer({ type: 'lookupReply', clusterId, members });
+    });
   }
 
   #refused(...[peer, refusal]: Parameters<LinksEvents['refused']>): void {

@@ -1,3 +1,4 @@
+import { describeUnhealthy } from '@lockstep/client/internal/base';
 import {
   type Epoch,
   type ErrorCode,
@@ -5,6 +6,7 @@ import {
   errorTable,
   type LeaseId,
   type MemberId,
+  type MemberInfo,
   TableError,
 } from '@lockstep/client/protocol';
 import { erasureSince, writeOriginSince } from '../core/cluster/cluster-version.ts';
@@ -171,7 +173,8 @@ export class MemberStore implements Store {
     'cluster.members': async ({ linearizable }) => {
       if (linearizable) await this.#linearizable();
       const { machine, raft } = this.#member;
-      return { members: memberInfos(machine.members, raft), stamp: this.stamp() };
+      const members = memberInfos(machine.members, raft).map((one) => this.#withHealth(one));
+      return { members, stamp: this.stamp() };
     },
     'cluster.memberAdd': async ({ peerAddress, learner }) =>
       withAdded(await this.#changeMembers({ action: 'add', peerAddress, learner })),
@@ -255,6 +258,14 @@ export class MemberStore implements Store {
 
   stamp(): Stamp {
     return { revision: this.#member.machine.store.revision, term: this.#member.raft.term };
+  }
+
+  #withHealth(info: MemberInfo): MemberInfo {
+    const { options, health, links } = this.#member;
+    const { memberId, name, peerAddress } = info;
+    const reason = memberId === options.memberId ? health.reason : links.peer(memberId)?.unhealthy;
+    if (reason === undefined) return info;
+    return { ...info, health: { fault: describeUnhealthy(reason, name || peerAddress) } };
   }
 
   async #readTxn(request: TxnRequest, options: RunOptions): Promise<Stamped<TxnReply>> {

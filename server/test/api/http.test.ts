@@ -278,7 +278,7 @@ test('[W-54] /livez and /readyz report all checks, a single check, or all checks
   assert.deepEqual(await page('/livez?verbose'), [200, '[+]serializable_read ok\nok\n']);
   assert.deepEqual(await page('/readyz?verbose'), [
     200,
-    '[+]data_corruption ok\n[+]serializable_read ok\n[+]linearizable_read ok\n[+]non_learner ok\nok\n',
+    '[+]data_corruption ok\n[+]serializable_read ok\n[+]linearizable_read ok\n[+]non_learner ok\n[+]disk ok\nok\n',
   ]);
   apis.store.hasLeader = false;
   const [status, text] = await page('/readyz');

@@ -477,6 +477,7 @@ describe('metrics of a simulated cluster', () => {
     [
       { name: 'lockstep_hash_checks_total', labels: { result: 'mismatch' } },
       { name: 'lockstep_alarms', labels: { alarm: 'corrupt' } },
+      { name: 'lockstep_unhealthy', labels: { reason: 'corrupt' } },
     ],
     'a member with corrupt memory',
     {

@@ -1,5 +1,5 @@
 import { type CallOptions, type Client, Maintenance, Members } from '@lockstep/client';
-import { messageOf } from '@lockstep/client/internal';
+import { describeUnhealthy, messageOf } from '@lockstep/client/internal';
 import type { Fleet } from '../policy/fleet.ts';
 import { voterFault } from '../policy/rules/host-blocks.ts';
 
@@ -9,7 +9,7 @@ const answerMsMax = 2_000;
 const entriesBehindMax = 5_000;
 
 /**
- * Returns why no host that runs a store member may go down now, such as a voter that does not respond, has no leader or
+ * Returns why no host that runs a store member may go down now, such as a voter that does not respond, is unhealthy or
  * lags behind; undefined when all voters are healthy.
  * @param own the member on a host that has drained. The drain may have stopped it.
  * @throws the signal's reason.
@@ -28,7 +28,7 @@ export async function memberFaultOf(
     const others = voters.filter(({ name }) => name !== own);
     const found = await Promise.all(
       others.map(async ({ memberId, name, clientAddress, health }) => {
-        // The client is connected to a gateway, which checks the members itself.
+        // A gateway checks the members itself, and a member names its unhealthy peers.
         if (health !== undefined)
           return { name, applied: health.appliedIndex, fault: health.fault };
         if (clientAddress === '')
@@ -42,7 +42,8 @@ export async function memberFaultOf(
             const fault = `member ${name} cannot be checked because another member responds at its client address ${clientAddress}; give each member a unique --advertise address`;
             return { fault };
           }
-          const fault = status.leaderId === null ? `member ${name} has no leader` : undefined;
+          const reason = status.unhealthy ?? (status.leaderId === null ? 'no_leader' : undefined);
+          const fault = reason === undefined ? undefined : describeUnhealthy(reason, name);
           return { name, applied: status.appliedIndex, fault };
         } catch (error) {
           call.signal?.throwIfAborted();

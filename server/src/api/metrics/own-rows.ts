@@ -1,3 +1,4 @@
+import { unhealthyReasons } from '@lockstep/client/internal/base';
 import type { Row, Sample } from './exposition.ts';
 
 /** Metrics without a counterpart in etcd. */
@@ -83,6 +84,16 @@ export const ownRows: readonly Row[] = [
     type: 'gauge',
     help: 'Free space on the disk that holds the data directory. Not reported by gateways.',
     read: ({ store: { diskFreeBytes: bytes } }) => (Number.isFinite(bytes) ? bytes : []),
+  },
+  {
+    name: 'lockstep_unhealthy',
+    type: 'gauge',
+    help: 'Whether this member is unable to do its job, by reason. At most one reason is 1.',
+    read: ({ status }) =>
+      unhealthyReasons().map((reason) => ({
+        labels: { reason },
+        value: Number(status.unhealthy === reason),
+      })),
   },
   {
     name: 'lockstep_alarms',

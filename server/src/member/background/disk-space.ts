@@ -13,7 +13,7 @@ import { clearedAt, mebibytes } from './quota.ts';
 export interface DiskSpaceHost {
   readonly options: Pick<MemberOptions, 'autoCompaction' | 'memberId' | 'tickMs'>;
   readonly raft: Pick<Raft, 'membership' | 'leader'>;
-  readonly links: Pick<Links, 'peer' | 'tellDisk'>;
+  readonly links: Pick<Links, 'peer' | 'announce'>;
   readonly wal: Wal;
   readonly snapshots: Snapshots;
   readonly machine: Machine;
@@ -184,7 +184,7 @@ export class DiskSpace {
     const [less, more] = [Math.min(bytes, this.#toldBytes), Math.max(bytes, this.#toldBytes)];
     if (less >= (1 - toldPart) * more) return;
     this.#toldBytes = bytes;
-    this.#host.links.tellDisk();
+    this.#host.links.announce();
   }
 
   /** Must be called only between two commands. */

@@ -1,4 +1,4 @@
-import type { UnhealthyReason } from '@lockstep/client/internal/base';
+import { describeUnhealthy, type UnhealthyReason } from '@lockstep/client/internal/base';
 import type { Raft } from '../../core/raft/raft.ts';
 import { noMember } from '../../core/raft/types.ts';
 import type { WatchHub } from '../../core/watch/watch-hub.ts';
@@ -29,6 +29,8 @@ export class Health {
   #unansweredTicks = 0;
   #committed = 0;
   #uncommittedTicks = 0;
+  #ticks = 0;
+  #announced: UnhealthyReason | undefined;
   #reported: UnhealthyReason | undefined;
 
   constructor(member: Host, reports: EventReports) {
@@ -52,6 +54,26 @@ export class Health {
     return disk.isFull && disk.isTooSmall(options.memberId) ? 'disk_full' : undefined;
   }
 
+  /** What the other members are told, so that they can name this one after its clients have left. */
+  get announced(): UnhealthyReason | undefined {
+    return this.#announced;
+  }
+
+  /** Leaves out the reasons that have more detailed entries in the status. */
+  problems(nameOf: (memberId: string) => string): string[] {
+    const { reason } = this;
+    const others = this.#member.links
+      .peers()
+      .flatMap(({ id, unhealthy }) =>
+        unhealthy === undefined || unhealthy === 'corrupt'
+          ? []
+          : describeUnhealthy(unhealthy, nameOf(id)),
+      );
+    return reason === 'disk_stalled' || reason === 'no_quorum'
+      ? [describeUnhealthy(reason), ...others]
+      : others;
+  }
+
   tick(): void {
     this.disk.tick();
     this.#trackQuorum();
@@ -59,6 +81,10 @@ export class Health {
     // An open watch would suggest that nothing has changed.
     if (blocksProgress(reason)) this.#member.hub.endAll('no_leader');
     this.#report(reason);
+    // Every new member starts without data.
+    if (++this.#ticks < this.#graceTicks || reason === this.#announced) return;
+    this.#announced = reason;
+    this.#member.links.announce();
   }
 
   /** Heartbeats prove neither that this member can reach its leader, nor that a quorum can write. */

@@ -89,9 +89,15 @@ export type PeerFrame =
   | { readonly type: 'ping'; readonly requests: RequestTotals | undefined }
   /**
    * With the time and the disk of the sender, as `welcome`. Members of version 1.0 neither send nor read them.
-   * Also sent without a ping when the disk has changed.
+   * Also sent without a ping when the disk or the health has changed.
    */
-  | { readonly type: 'pong'; readonly wallMs?: number; readonly diskBytes?: number }
+  | {
+      readonly type: 'pong';
+      readonly wallMs?: number;
+      readonly diskBytes?: number;
+      /** Why the sender cannot do its job. Sent only after `diskBytes`, and since version 1.5. */
+      readonly unhealthy?: string | undefined;
+    }
   /**
    * Sent by a member with an empty disk to find out whether the cluster knows its id. The reply follows a
    * linearizable read.
@@ -179,6 +185,7 @@ export function encodeFrame(frame: PeerFrame): Uint8Array {
     case 'pong':
       writeTime(writer, frame);
       writeDisk(writer, frame);
+      if (frame.unhealthy !== undefined) writer.text(frame.unhealthy);
       break;
     case 'refusal':
       writer.u8(refusalKinds.indexOf(frame.kind)).text(frame.sentence).flag(frame.fresh);
@@ -251,7 +258,12 @@ export function decodeFrame(bytes: Uint8Array): PeerFrame {
     case tags.ping:
       return { type: 'ping', requests: reader.atEnd ? undefined : readTotals(reader) };
     case tags.pong:
-      return { type: 'pong', ...readTime(reader), ...readDisk(reader) };
+      return {
+        type: 'pong',
+        ...readTime(reader),
+        ...readDisk(reader),
+        ...(reader.atEnd ? {} : { unhealthy: reader.text() }),
+      };
     case tags.inquiryReply:
       return {
         type: 'inquiryReply',

@@ -19,6 +19,7 @@ export interface Refusal {
 export interface IncomingLinkEvents {
   readonly quotaBytes: number;
   diskBytes(): number;
+  unhealthy(): string | undefined;
   wallMs(): number;
   introduce(): Introduction;
   presence(): Presence;
@@ -116,6 +117,7 @@ export class IncomingLink {
     if (this.#other === undefined) return;
     this.answer({
       type: 'pong',
+      unhealthy: this.#events.unhealthy(),
       wallMs: this.#events.wallMs(),
       diskBytes: this.#events.diskBytes(),
     });

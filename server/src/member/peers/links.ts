@@ -15,6 +15,7 @@ export interface LinksEvents {
   readonly quotaBytes: number;
   /** Returns the largest snapshot that the disk of this member allows. */
   diskBytes(): number;
+  unhealthy(): string | undefined;
   monotonicMs(): number;
   wallMs(): number;
   timeTold(peer: Peer, wallMs: number): void;
@@ -77,6 +78,7 @@ export class Links {
       const incoming = new IncomingLink(link, {
         quotaBytes: this.#events.quotaBytes,
         diskBytes: () => this.#events.diskBytes(),
+        unhealthy: () => this.#events.unhealthy(),
         wallMs: () => this.#events.wallMs(),
         introduce: () => this.#events.introduce(),
         presence: () => this.#events.presence(),
@@ -338,8 +340,8 @@ export class Links {
     for (const peer of this.#peers.values()) peer.tick();
   }
 
-  /** Tells the other members about the disk of this member, without waiting for their pings. */
-  tellDisk(): void {
+  /** Tells the other members about the disk and the health of this member, without waiting for their pings. */
+  announce(): void {
     for (const incoming of this.#incoming) incoming.pong();
   }
 

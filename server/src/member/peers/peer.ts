@@ -79,6 +79,8 @@ export class Peer {
   quotaBytes: number | undefined;
   /** The same for the largest snapshot that its disk allows. */
   diskBytes: number | undefined;
+  /** Why the member says that it cannot do its job. Unknown while the link is down. */
+  unhealthy: string | undefined;
 
   constructor(id: string, network: PeerNetwork, events: PeerEvents) {
     this.id = id;
@@ -215,6 +217,7 @@ export class Peer {
     }
     if (frame.type === 'pong') {
       this.diskBytes = frame.diskBytes;
+      this.unhealthy = frame.unhealthy;
       return this.#ponged(frame.wallMs);
     }
     if (frame.type !== 'welcome') return this.#events.answer(this, frame);
@@ -235,6 +238,7 @@ export class Peer {
     this.#link = undefined;
     const wasUp = this.#state === 'up';
     this.#state = 'down';
+    this.unhealthy = undefined;
     this.traffic.sendFailures += this.#messages.length;
     this.#messages = [];
     this.problem = reason;
