@@ -437,6 +437,7 @@ export class Watcher {
     } else if (this.#mayRetry(error)) {
       // The member may have started the watch despite the timeout.
       if (error.code === 'deadline_exceeded') this.#cancelAtMember(watchId);
+      if (error.code === 'no_leader') this.#link.failover.report('canceled', error.message);
       this.#retryLater(subscription);
     } else this.#observeOrFail(subscription, error);
   }
