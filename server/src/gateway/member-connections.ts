@@ -1,4 +1,4 @@
-import { messageOf } from '@lockstep/client/internal/base';
+import { describeUnhealthy, messageOf } from '@lockstep/client/internal/base';
 import {
   type MemberHealth,
   type MemberId,
@@ -8,6 +8,7 @@ import {
 import type { ClientPorts, EtcdTls } from '../etcd/client/dialing.ts';
 import { EtcdClient } from '../etcd/client/etcd-client.ts';
 import { Cluster, Maintenance, type Member, type StatusResponse } from '../etcd/gen/rpc_pb.ts';
+import { unhealthyReasonIn } from '../etcd/messages/member-health.ts';
 import type { UpstreamUser } from '../service/caller.ts';
 import type { UpstreamCalls } from './calls.ts';
 import { tableErrorOf } from './errors.ts';
@@ -80,8 +81,8 @@ export class MemberConnections {
       this.#urls.set(ID, url);
       const applied = Number(status.raftAppliedIndex);
       const known = applied === 0 ? {} : { appliedIndex: applied };
-      if (status.leader !== '0') return known;
-      return { ...known, fault: `member ${name} has no leader` };
+      const reason = unhealthyReasonIn(status);
+      return reason === undefined ? known : { ...known, fault: describeUnhealthy(reason, name) };
     } catch (error) {
       const reasons: unknown[] = error instanceof AggregateError ? error.errors : [];
       const places = clientURLs.map((url, at) => `${url} (${messageOf(reasons[at])})`);

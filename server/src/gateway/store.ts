@@ -8,6 +8,7 @@ import {
   TableError,
   type UnaryMethodName,
 } from '@lockstep/client/protocol';
+import { unhealthyReasonIn } from '../etcd/messages/member-health.ts';
 import { Histogram } from '../metrics/histogram.ts';
 import type { StoreReadings } from '../metrics/readings.ts';
 import type { Clock } from '../ports.ts';
@@ -305,6 +306,7 @@ export class UpstreamStore implements GatewayStore, UserStore {
     const clusterId = ids?.clusterId ?? cluster.clusterId ?? '0';
     const leader = status?.leader ?? '0';
     const applied = Number(status?.raftAppliedIndex ?? 0n);
+    const reason = status && unhealthyReasonIn(status);
     return {
       clusterId,
       memberId: id,
@@ -316,8 +318,13 @@ export class UpstreamStore implements GatewayStore, UserStore {
       mayBeReplaced: ids?.mayBeReplaced === true,
       leaderId: leader === '0' ? undefined : leader,
       isLearner: false,
-      unhealthy: undefined,
-      isCorrupt: alarms.some(({ alarm }) => alarm === 'corrupt'),
+      // The gateway stays on an unhealthy member only if it finds no better one. It cannot tell an election from an outage.
+      unhealthy: reason === 'no_leader' ? undefined : reason,
+      // In etcd, the alarm of one member stops all of them.
+      isCorrupt:
+        lockstep === undefined
+          ? alarms.some(({ alarm }) => alarm === 'corrupt')
+          : reason === 'corrupt',
       lastIndex: Number(status?.raftIndex ?? 0n),
       committedIndex: Number(status?.raftIndex ?? 0n),
       appliedIndex: applied,

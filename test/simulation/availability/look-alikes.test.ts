@@ -42,7 +42,7 @@ function slowDown(members, ms) {
   for (const { host } of members) host.disk.extraLatencyMs = ms / 2;
 }
 
-for (const route of ['member list', '/readyz proxy']) {
+for (const route of ['member list', '/readyz proxy', 'gateway']) {
   test(`an ordinary election moves no client (${route})`, async (t) => {
     const elect = async ({ world }) => {
       const address = world.leader.host.peerAddress;

@@ -17,7 +17,7 @@ async function start(t, route, members = 3) {
   return { stage, world: stage.world, client, others, loseQuorum };
 }
 
-for (const route of ['member list', '/readyz proxy', 'TCP proxy']) {
+for (const route of ['member list', '/readyz proxy', 'TCP proxy', 'gateway']) {
   test(`a cache stays stale without a quorum, warns once, and then catches up (${route})`, async (t) => {
     const { world, client, others, loseQuorum } = await start(t, route);
     const warnings = t.mock.method(process, 'emitWarning', () => {}).mock;

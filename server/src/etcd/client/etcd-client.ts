@@ -16,6 +16,7 @@ import {
   Watch,
 } from '../gen/rpc_pb.ts';
 import { encodeHeaders } from '../http2/header-encoder.ts';
+import { unhealthyReasonIn } from '../messages/member-health.ts';
 import { GrpcError, grpcCodes } from '../messages/status.ts';
 import { NotSentError } from './call-status.ts';
 import { ClientConnection } from './client-connection.ts';
@@ -38,7 +39,8 @@ export interface EtcdClientOptions extends ClientPorts {
   readonly callTimeoutMs: number;
   /**
    * Checks a member after connecting, before any other request. If it throws, or the member is a learner, the client uses
-   * the next endpoint, and the requests that waited for the connection fail with that error.
+   * the next endpoint, and the requests that waited for the connection fail with that error. Such a client also moves
+   * from an unhealthy member to a healthy one.
    */
   readonly checkMember?: ((status: StatusResponse, endpoint: string) => void) | undefined;
   /**
@@ -58,6 +60,9 @@ export interface CallOptions {
 const answerBytesMax = Math.floor(getHeapStatistics().heap_size_limit / 2);
 /** Enough for thousands of watches with the usual limits of proxies, which are about 100 streams a connection. */
 const connectionsMax = 32;
+const searchTimeoutMs = 1_000;
+/** Shorter than the interval at which a gateway reads the status. */
+const searchPauseMs = 500;
 
 interface Connected {
   readonly endpoint: string;
@@ -65,6 +70,8 @@ interface Connected {
   readonly headers: CallHeaders;
   /** Set while the member is checked. */
   checking?: Promise<void> | undefined;
+  /** The latest search for a healthier member. */
+  search?: { readonly atMs: number; readonly hasLeft: Promise<boolean> } | undefined;
 }
 
 /**
@@ -154,7 +161,12 @@ export class EtcdClient {
       } catch (error) {
         const isIgnored = error instanceof NotSentError && connected.connection.isUsedUp;
         if (isIgnored && this.#clock.monotonicMs() - begunAt < timeoutMs) continue;
-        if (!this.#leaveFaulty(connected, error) || --endpointsLeft === 0) throw error;
+        // A corrupt member rejects calls without running them.
+        const isCorrupt = error instanceof GrpcError && error.code === grpcCodes.dataLoss;
+        const mayResend = isCorrupt
+          ? await this.#leaveUnhealthy(connected)
+          : this.#leaveFaulty(connected, error);
+        if (!mayResend || --endpointsLeft === 0) throw error;
       }
     }
   }
@@ -179,6 +191,16 @@ export class EtcdClient {
    */
   async status(timeoutMs = this.callTimeoutMs): Promise<StatusResponse> {
     const connected = this.#connected();
+    const status = await this.#checkedStatus(connected, timeoutMs);
+    const reason = unhealthyReasonIn(status);
+    if (reason === undefined) return status;
+    const leaving = this.#leaveUnhealthy(connected);
+    // Don't report the problem of a member that is about to be left, but don't delay callers during an election.
+    if (reason === 'no_leader' || !(await leaving)) return status;
+    return this.#checkedStatus(this.#connected(), timeoutMs);
+  }
+
+  async #checkedStatus(connected: Connected, timeoutMs: number): Promise<StatusResponse> {
     try {
       if (connected.checking !== undefined) await connected.checking;
       const status = await this.#statusOf(connected, timeoutMs);
@@ -264,6 +286,45 @@ export class EtcdClient {
     if (fault === 'silent' && this.#urls.length === 1) return false;
     this.#disconnect(connected, fault !== 'silent');
     return fault === 'refused';
+  }
+
+  /** Resolves with false if the client stays, which keeps serializable reads working when no member is healthy. */
+  async #leaveUnhealthy(connected: Connected): Promise<boolean> {
+    if (this.#options.checkMember === undefined) return false;
+    if (!this.#connections.includes(connected)) return true;
+    const atMs = this.#clock.monotonicMs();
+    if (connected.search === undefined || atMs - connected.search.atMs >= searchPauseMs)
+      connected.search = { atMs, hasLeft: this.#moveToHealthy(connected).catch(() => false) };
+    return connected.search.hasLeft;
+  }
+
+  /** Also probes the current endpoint, which may be a proxy for several members. */
+  async #moveToHealthy(connected: Connected): Promise<boolean> {
+    const { header } = await this.#statusOf(connected, searchTimeoutMs);
+    const at = await Promise.any(
+      this.#urls.map((url, at) => this.#requireHealthy(url, header?.clusterId).then(() => at)),
+    );
+    // An election may have ended meanwhile.
+    const reason = unhealthyReasonIn(await this.#statusOf(connected, searchTimeoutMs));
+    if (!this.#connections.includes(connected)) return true;
+    if (reason === undefined) return false;
+    // Otherwise, calls in flight would wait for the member's timeout.
+    const answersCalls = reason === 'corrupt' || reason === 'disk_full';
+    this.#disconnect(connected, answersCalls);
+    this.#at = at;
+    return true;
+  }
+
+  async #requireHealthy(url: string, clusterId: string | undefined): Promise<void> {
+    const probe = new EtcdClient({ ...this.#options, endpoints: [url], checkMember: undefined });
+    try {
+      const status = await probe.status(searchTimeoutMs);
+      const isUsable = status.header?.clusterId === clusterId && !status.isLearner;
+      if (!isUsable || unhealthyReasonIn(status) !== undefined)
+        throw new Error(`${url} cannot serve`);
+    } finally {
+      probe.close();
+    }
   }
 
   #connected(): Connected {

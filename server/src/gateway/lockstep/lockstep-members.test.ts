@@ -14,6 +14,8 @@ const header = { clusterId: '7', memberId: '1', revision: 1, term: 1 };
 class ScriptedMember {
   readonly url: string;
   readonly calls: string[] = [];
+  /** The response to a status request on a link; undefined for none. */
+  status: object | undefined;
   answer = (_request: IncomingMessage, response: ServerResponse): void => {
     response.end(JSON.stringify({ header: { ...header, memberId: this.#name } }));
   };
@@ -34,7 +36,13 @@ class ScriptedMember {
       request.resume().on('end', () => this.answer(request, response));
     });
     this.#links = new WebSocketServer({ server, path: '/v1/ws' });
-    this.#links.on('connection', () => this.beat());
+    this.#links.on('connection', (link) => {
+      this.beat();
+      link.on(
+        'message',
+        () => this.status && link.send(JSON.stringify({ id: 1, result: this.status })),
+      );
+    });
   }
 
   static async start(t: TestContext, name: string, heartbeat = {}): Promise<ScriptedMember> {
@@ -132,6 +140,55 @@ test('the calls of a silent member fail after 5 s, and the next one runs elsewhe
   await clock.advance(5_000);
   await lost;
   assert.equal(await put(), 'b');
+});
+
+/** Lets real sockets deliver between the steps of the simulated clock. */
+async function advanceSlowly(clock: SteppedClock, ms: number): Promise<void> {
+  for (let left = ms; left > 0; left--) await clock.advance(1);
+}
+
+for (const [problem, status] of Object.entries({
+  frozen: undefined,
+  partitioned: { leaderId: null, unhealthy: 'no_leader' },
+  stalled: { leaderId: '2', unhealthy: 'disk_stalled' },
+})) {
+  test(`a read moves from a ${problem} member within 3 s`, async (t) => {
+    const [first, second] = [
+      await ScriptedMember.start(t, 'a'),
+      await ScriptedMember.start(t, 'b'),
+    ];
+    const { members, put, clock } = open(t, [first, second]);
+    await put();
+    Object.assign(first, { status, answer: () => {} });
+    const read = members.call('kv.range', { key: 'a' }, undefined, {});
+    await advanceSlowly(clock, 3_000);
+    assert.equal(second.calls.length, 1);
+    assert.equal((await read).header.memberId, 'b');
+  });
+}
+
+for (const [setup, status, hasLeader] of [
+  ['is healthy but slow', { leaderId: '2' }, true],
+  ['has no leader, like the others', { leaderId: null, unhealthy: 'no_leader' }, false],
+] as const) {
+  test(`a write keeps waiting for a member that ${setup}`, async (t) => {
+    const first = await ScriptedMember.start(t, 'a');
+    const { put, clock } = open(t, [first, await ScriptedMember.start(t, 'b', { hasLeader })]);
+    const { answer } = first;
+    first.status = status;
+    first.answer = (...call) => void advanceSlowly(clock, 6_000).then(() => answer(...call));
+    assert.equal(await put(), 'a');
+  });
+}
+
+test('a write that a corrupt member rejects runs at another one, if there is any', async (t) => {
+  const [first, second] = [await ScriptedMember.start(t, 'a'), await ScriptedMember.start(t, 'b')];
+  first.answer = (_, response) => {
+    response.statusCode = 500;
+    response.end(JSON.stringify({ error: new TableError('corrupt').toWire() }));
+  };
+  assert.equal(await open(t, [first, second]).put(), 'b');
+  await assert.rejects(open(t, [first]).put(), { code: 'corrupt' });
 });
 
 test('a member of another cluster or without a leader is not used if there is a better one', async (t) => {

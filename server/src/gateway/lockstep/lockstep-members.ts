@@ -16,6 +16,7 @@ import type { Clock } from '../../ports.ts';
 import type { UpstreamUser } from '../../service/caller.ts';
 import type { AnswerRoom } from '../../service/service.ts';
 import type { BackupOptions, History, SnapshotStream } from '../../store.ts';
+import { hasCode } from '../errors.ts';
 import { tokenOf } from '../tokens.ts';
 import { behindGateway, errorOf } from './answers.ts';
 import { MemberConnection } from './member-connection.ts';
@@ -152,6 +153,9 @@ export class LockstepMembers {
       try {
         return await send(link, (call) => link.watch(call));
       } catch (error) {
+        // A corrupt member rejects calls without running them.
+        if (hasCode(error, 'corrupt') && triesLeft > 1 && (await this.#connection.replace(link)))
+          continue;
         if (!(error instanceof LostCallError)) throw error;
         if (!error.isSent) this.#connection.leave(link, error.message);
         if (triesLeft > 1 && (isRepeatable || !error.isSent)) continue;

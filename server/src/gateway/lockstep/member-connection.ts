@@ -14,17 +14,21 @@ export interface MemberConnectionOptions {
 
 /** Without a link, the gateway looks for a member at this interval, also if no client needs one. */
 const retryMs = 1_000;
+const searchPauseMs = 500;
 
 type Opened =
   | { readonly link: MemberLink; readonly hasLeader: boolean }
   | { readonly reason: string };
 
-/** Chooses the member for the calls: one that has a leader, until it loses it or stops. */
+/** Chooses the member for the calls: a healthy one, until it stops or a search finds a better one. */
 export class MemberConnection {
   readonly #options: MemberConnectionOptions;
   #at = 0;
   #link: MemberLink | undefined;
   #choosing: Promise<MemberLink> | undefined;
+  /** The search in progress, or one that has just failed. */
+  #search: Promise<void> | undefined;
+  #searchAgainAtMs = 0;
   /** Settles the choice that waits for the first heartbeat of a link. */
   readonly #opening = new Map<MemberLink, (opened: Opened) => void>();
   readonly #stopTicks: Cancel;
@@ -57,6 +61,35 @@ export class MemberConnection {
     this.#link = undefined;
     this.#at++;
     link.retire();
+  }
+
+  /** Looks for a healthy member while `link` stays in use. Resolves with whether it was replaced. */
+  async replace(link: MemberLink): Promise<boolean> {
+    const { clock } = this.#options;
+    if (this.#link === link && clock.monotonicMs() >= this.#searchAgainAtMs) {
+      this.#searchAgainAtMs = Infinity;
+      this.#search = this.#moveToHealthy(link).finally(() => {
+        this.#searchAgainAtMs = clock.monotonicMs() + searchPauseMs;
+      });
+    }
+    await this.#search;
+    return this.#link !== link;
+  }
+
+  async #moveToHealthy(current: MemberLink): Promise<void> {
+    const { urls } = this.#options;
+    const take = async (url: string): Promise<void> => {
+      const opened = await this.#open(url);
+      if ('reason' in opened) throw new Error(opened.reason);
+      if (!opened.hasLeader || this.#link !== current) {
+        opened.link.close();
+        throw new Error('the member is no better');
+      }
+      current.retire();
+      this.#at = urls.indexOf(url);
+      this.#use(opened.link);
+    };
+    await Promise.any(urls.filter((url) => url !== current.url).map(take)).catch(() => {});
   }
 
   async #choose(): Promise<MemberLink> {
@@ -93,6 +126,7 @@ export class MemberConnection {
         tls,
         clock,
         heartbeat: (heartbeat) => this.#take(link, heartbeat),
+        suspected: () => void this.replace(link),
         closed: (reason) => this.leave(link, reason),
       });
       this.#opening.set(link, (opened) => {
@@ -111,8 +145,7 @@ export class MemberConnection {
     }
     const { hasLeader } = heartbeat;
     this.#opening.get(link)?.({ link, hasLeader });
-    if (hasLeader || this.#link !== link || this.#options.urls.length === 1) return;
-    this.leave(link, 'the member has no leader');
+    if (!hasLeader) void this.replace(link);
   }
 
   close(): void {

@@ -1,10 +1,19 @@
 import type { ClientRequest } from 'node:http';
-import { type HeartbeatParams, limits, subprotocol } from '@lockstep/client/protocol';
+import type { UnhealthyReason } from '@lockstep/client/internal/base';
+import {
+  formatRequest,
+  type HeartbeatParams,
+  limits,
+  type StatusResult,
+  subprotocol,
+} from '@lockstep/client/protocol';
 import { WebSocket } from 'ws';
 import { type EtcdTls, secureOptions } from '../../etcd/client/dialing.ts';
 import type { Cancel, Clock } from '../../ports.ts';
+import { blocksProgress } from '../../unhealthy.ts';
 
-const tickMs = 1_000;
+const tickMs = 500;
+const unansweredTicksMax = 3;
 const silentTicksMax = limits.silenceMsMax / tickMs;
 
 export interface LinkOptions {
@@ -13,13 +22,15 @@ export interface LinkOptions {
   readonly tls: EtcdTls | undefined;
   readonly clock: Clock;
   readonly heartbeat: (heartbeat: HeartbeatParams) => void;
+  /** Called while calls are waiting for a member that is silent, leaderless or unhealthy. */
+  readonly suspected: () => void;
   /** Called once, unless the gateway closed the link. */
   readonly closed: (reason: string) => void;
 }
 
 /**
- * A WebSocket to a member, only for its heartbeats. They show that the member is alive, so that calls to it need no time
- * limit.
+ * A WebSocket to a member, only to monitor it, so that calls to it need no timeout. Heartbeats are too rare
+ * for a waiting lease renewal, so the link also polls the member's status while calls are in flight.
  */
 export class MemberLink {
   readonly url: string;
@@ -28,6 +39,7 @@ export class MemberLink {
   readonly #stopTicks: Cancel;
   readonly #calls = new Set<ClientRequest>();
   #silentTicks = 0;
+  #unansweredTicks = 0;
   #isRetired = false;
   #isClosed = false;
 
@@ -76,12 +88,28 @@ export class MemberLink {
 
   #receive(text: string): void {
     this.#silentTicks = 0;
-    const heartbeat = heartbeatOf(text);
-    if (heartbeat !== undefined && !this.#isClosed) this.#options.heartbeat(heartbeat);
+    this.#unansweredTicks = 0;
+    if (this.#isClosed) return;
+    const { heartbeat, status } = parseFrame(text);
+    if (heartbeat !== undefined) this.#options.heartbeat(heartbeat);
+    if (status?.leaderId === null || status?.unhealthy !== undefined)
+      this.#suspect(blocksProgress(status.unhealthy as UnhealthyReason | undefined));
+  }
+
+  /** @param isStuck true if the calls in flight will not finish. They are given up only once another member has taken over. */
+  #suspect(isStuck: boolean): void {
+    if (!this.#isRetired) this.#options.suspected();
+    else if (isStuck) this.#giveUp();
   }
 
   #tick(): void {
-    if (++this.#silentTicks < silentTicksMax) return;
+    if (++this.#silentTicks >= silentTicksMax) return this.#giveUp();
+    if (this.#calls.size === 0) return;
+    if (this.#unansweredTicks === 0) this.#socket.send(formatRequest(1, 'maintenance.status', {}));
+    if (++this.#unansweredTicks > unansweredTicksMax) this.#suspect(true);
+  }
+
+  #giveUp(): void {
     for (const call of this.#calls) call.destroy(new Error('the member is not responding'));
     this.#end('the member is not responding');
   }
@@ -93,11 +121,12 @@ export class MemberLink {
   }
 }
 
-function heartbeatOf(text: string): HeartbeatParams | undefined {
+function parseFrame(text: string): { heartbeat?: HeartbeatParams; status?: StatusResult } {
   try {
-    const { method, params } = JSON.parse(text);
-    return method === 'heartbeat' && typeof params?.clusterId === 'string' ? params : undefined;
+    const { method, params, result } = JSON.parse(text);
+    const isHeartbeat = method === 'heartbeat' && typeof params?.clusterId === 'string';
+    return isHeartbeat ? { heartbeat: params } : { status: result };
   } catch {
-    return undefined;
+    return {};
   }
 }

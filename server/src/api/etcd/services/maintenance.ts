@@ -5,6 +5,7 @@ import {
   AlarmType,
   type Maintenance,
 } from '../../../etcd/gen/rpc_pb.ts';
+import { alarmEntry, unhealthyEntry } from '../../../etcd/messages/member-health.ts';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import type { Caller } from '../../../service/caller.ts';
 import type { Service } from '../../../service/service.ts';
@@ -106,11 +107,12 @@ const kinds: ReadonlyMap<number, AlarmKind> = new Map([
   [AlarmType.CORRUPT, 'corrupt'],
 ]);
 
-/** Returns the errors as etcd lists them: no leader, and each alarm. */
-function errorsOf({ leaderId, alarms, memberId }: StoreStatus): string[] {
+/** Returns the errors as etcd lists them: no leader, and each alarm. Adds the reasons that etcd lacks. */
+function errorsOf({ leaderId, alarms, memberId, unhealthy }: StoreStatus): string[] {
   const errors = leaderId === undefined ? ['etcdserver: no leader'] : [];
   for (const alarm of alarms) {
-    errors.push(`memberID:${alarm.memberId || memberId} alarm:${alarm.alarm.toUpperCase()} `);
+    errors.push(alarmEntry({ ...alarm, memberId: alarm.memberId || memberId }));
   }
+  if (unhealthy !== undefined && unhealthy !== 'no_leader') errors.push(unhealthyEntry(unhealthy));
   return errors;
 }
