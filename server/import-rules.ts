@@ -160,8 +160,8 @@ export const modules: readonly ModuleRule[] = [
   {
     name: 'shared',
     files: ['server/src/*', 'server/src/metrics'],
-    modules: ['core/model'],
-    types: ['protocol', 'core/base', 'etcd'],
+    modules: ['base', 'protocol', 'core/model'],
+    types: ['core/base', 'etcd'],
     libraries: ['@bufbuild/protobuf'],
   },
   // The production member and API with a simulated disk, clock and network, so without `io`.

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Maintenance } from '@lockstep/client';
+import { Maintenance, Members } from '@lockstep/client';
 import { HealthPages } from '../../../server/src/api/json/http/health-pages.ts';
 import { faults, foreverMs } from './faults.ts';
 import { Stage } from './stage.ts';
@@ -62,6 +62,26 @@ for (const [reason, role, inject] of [
     assert.notDeepEqual(status.errors, []);
   });
 }
+
+test('[W-17] the other members name an unhealthy one until it recovers', async (t) => {
+  const { stage, world } = await start(t, { role: 'follower' });
+  const client = stage.bystander();
+  const reports = async () => {
+    const { errors } = await new Maintenance(client).status();
+    return [
+      errors,
+      (await new Members(client).list()).flatMap(({ health }) => health?.fault ?? []),
+    ];
+  };
+  stage.first.host.disk.extraLatencyMs = 5_000;
+  await world.advanceUntil(client.put('a', '1'));
+  await world.advance(2_500);
+  const fault = 'member a has a disk that is not completing writes';
+  assert.deepEqual(await world.advanceUntil(reports()), [[fault], [fault]]);
+  stage.first.host.disk.extraLatencyMs = 0;
+  await world.advance(3_000);
+  assert.deepEqual(await world.advanceUntil(reports()), [[], []]);
+});
 
 for (const members of [1, 3]) {
   test(`when every disk in a cluster of ${members} hangs, each member says so and the leader stays`, async (t) => {

@@ -13,8 +13,8 @@ import { projectWithPacked, run } from '../../support/installed-package.ts';
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const client = join(root, 'client');
 
-/** A page obeys the conditions of writes and warns of unknown options as Node does, which is worth two kilobytes. */
-const bundleBytesMax = 20_000;
+/** A page fails over, obeys the conditions of writes and warns of unknown options as Node does, which is worth the bytes. */
+const bundleBytesMax = 23_000;
 
 async function bundled(
   source: string,

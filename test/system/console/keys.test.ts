@@ -338,7 +338,7 @@ describe('finding keys in the console', { skip: noBrowser }, () => {
     }
   });
 
-  test('loads less than 100 kB at first, and draws only the visible rows of 20,000', async (t) => {
+  test('loads less than 110 kB at first, and draws only the visible rows of 20,000', async (t) => {
     const write = (from: number) =>
       suite.client.txn({
         success: Array.from({ length: 100 }, (_, at) => op.put(`many/${100_000 + from + at}`, '')),
@@ -358,7 +358,7 @@ describe('finding keys in the console', { skip: noBrowser }, () => {
         )
         .reduce((sum, one) => sum + ((one as PerformanceResourceTiming).encodedBodySize ?? 0), 0),
     );
-    assert.ok(bytes > 50_000 && bytes < 100_000, `${bytes} bytes`);
+    assert.ok(bytes > 50_000 && bytes < 110_000, `${bytes} bytes`);
     await shows(page.locator('#key-count'), ['20,000 keys']);
     assert.ok((await names(page).count()) < 50);
     await page.getByRole('grid').press('End');

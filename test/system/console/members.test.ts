@@ -95,6 +95,26 @@ describe('the members in the console', { skip: noBrowser }, () => {
     await shows(page.locator('.notice'), [/^A different cluster is now responding/]);
   });
 
+  test('leaves an unhealthy member, and names it', async (t) => {
+    const cluster = await startCluster(t, 3);
+    const client = new Client({ endpoints: cluster.endpoints });
+    t.after(() => client.close());
+    const isComplete = async () =>
+      (await new Members(client).list()).every(({ clientAddress }) => clientAddress !== '');
+    await until('all members have their address', isComplete, cluster);
+    await cluster.caughtUp();
+    const page = await suite.open(t, 'members', { complaints, addresses: cluster.endpoints });
+    await page.getByText('3 members are up').waitFor();
+    const { header } = await cluster.member(0).status();
+    await new Maintenance(client).arm(header.memberId, 'corrupt');
+    await shows(page.locator('.notice.bad'), [
+      /^Member a is unhealthy\. 2 of 3 members are up\. .* The console has switched to [bc]\.$/,
+    ]);
+    await shows(page.locator('.card.down'), [/^a unhealthy .* Member a is corrupt/]);
+    await page.getByRole('link', { name: /^Overview/ }).click();
+    await page.locator('.concern', { hasText: 'Member a is unhealthy' }).waitFor();
+  });
+
   test('moves to another member with its unsaved text, and shows in red which member is down', async (t) => {
     const cluster = await startCluster(t, 3);
     const client = new Client({ endpoints: cluster.endpoints });

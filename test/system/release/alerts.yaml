@@ -173,3 +173,32 @@ tests:
           - exp_labels: { severity: warning, job: reboots, instance: c }
             exp_annotations:
               summary: Reboot notifications are not reaching their webhook. Run "lockstep reboot status".
+
+  # A hung disk, beside a brief stall, a member without a leader, and a gateway.
+  - interval: 1m
+    input_series:
+      - series: 'lockstep_unhealthy{job="lockstep", instance="a", reason="disk_stalled"}'
+        values: '0 1 1 1 0 0'
+      - series: 'lockstep_cluster_version{job="lockstep", instance="a"}'
+        values: '7x10'
+      - series: 'lockstep_unhealthy{job="lockstep", instance="b", reason="disk_stalled"}'
+        values: '0 0 1 0 0 0'
+      - series: 'lockstep_cluster_version{job="lockstep", instance="b"}'
+        values: '7x10'
+      - series: 'lockstep_unhealthy{job="lockstep", instance="c", reason="no_leader"}'
+        values: '1x10'
+      - series: 'lockstep_cluster_version{job="lockstep", instance="c"}'
+        values: '7x10'
+      - series: 'lockstep_unhealthy{job="lockstep", instance="g", reason="disk_stalled"}'
+        values: '1x10'
+      - series: 'lockstep_cluster_version{job="lockstep", instance="g"}'
+        values: '0x10'
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: LockstepMemberUnhealthy
+        exp_alerts:
+          - exp_labels: { severity: critical, job: lockstep, instance: a, reason: disk_stalled }
+            exp_annotations:
+              summary: 'a is unhealthy (disk_stalled). Run "lockstep status --cluster" for details.'
+      - eval_time: 4m
+        alertname: LockstepMemberUnhealthy

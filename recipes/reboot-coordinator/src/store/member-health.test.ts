@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Client } from '@lockstep/client';
+import { createTestCluster } from '@lockstep/server/testing';
 import { FakeMember } from '../../../../test/support/fake-member.ts';
 import { memberFaultOf } from './member-health.ts';
 
@@ -14,4 +15,17 @@ test('memberFaultOf does not take one member for all that advertise its address'
     (await memberFaultOf(client)) ?? '',
     /^member m2 cannot be checked because another member responds at its client address/,
   );
+});
+
+test('memberFaultOf reports a member whose disk hangs, but not one whose disk is slow', async (t) => {
+  const cluster = await createTestCluster();
+  t.after(() => cluster.close());
+  const client = cluster.client();
+  const faultWith = async (latencyMs) => {
+    cluster.member('b').disk.extraLatencyMs = latencyMs;
+    await cluster.advance(30_000);
+    return cluster.advanceUntil(memberFaultOf(client));
+  };
+  assert.equal(await faultWith(200), undefined);
+  assert.equal(await faultWith(1e9), 'member b has a disk that is not completing writes');
 });
