@@ -96,9 +96,20 @@ const waitsOf = {
 /** Returns why there is no leader, as far as this member knows. */
 function leaderlessReasons({ options, raft, links, joined }: Host, stage: Stage): string[] {
   const { voters } = raft.membership;
-  const connected = new Set([options.memberId, ...[...links.up()].map(({ peer }) => peer.id)]);
-  const count = voters.filter((id) => connected.has(id)).length;
+  const count = voters.filter(
+    (id) => id === options.memberId || (links.isUp(id) && links.hasLinkFrom(id)),
+  ).length;
+  const oneWay = [...links.up()]
+    .filter(({ peer }) => !links.hasLinkFrom(peer.id))
+    .map(
+      ({ other }) =>
+        `${other.name} has not connected back to ${options.peerAddress} (check DNS and firewalls)`,
+    );
   const waits = stage === 'restored' ? waitsOf.restored : waitsOf.empty;
   const needed = joined ? `electing a leader requires ${Math.floor(voters.length / 2) + 1}` : waits;
-  return [...links.problems(), `${count} of ${voters.length} voters are connected; ${needed}`];
+  return [
+    ...links.problems(),
+    ...oneWay,
+    `${count} of ${voters.length} voters are connected; ${needed}`,
+  ];
 }

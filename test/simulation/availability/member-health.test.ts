@@ -28,6 +28,7 @@ async function start(t, options = {}) {
     stage,
     world,
     statusCode,
+    log,
     reasons: () => world.members.map(({ service }) => service?.status().unhealthy),
     count: (event) => log.filter((line) => line.includes(` ${event}: `)).length,
     clientOf: ({ host }) => world.client(0, { endpoints: host.address, learnEndpoints: false }),
@@ -148,6 +149,18 @@ for (const fault of ['corrupt', 'hung disk', 'frozen']) {
     );
   });
 }
+
+test('a member that its peers cannot dial says so, and does not count them as connected', async (t) => {
+  const { stage, world, log } = await start(t, { role: 'follower' });
+  faults['inbound links blocked'].inject(stage, stage.first);
+  stage.first.host.kill();
+  stage.first.host.start();
+  await world.advance(5_000);
+  assert.match(
+    log.join('\n'),
+    /a no_leader: .*b has not connected back to a\.test:2380.*; 1 of 3 voters are connected/,
+  );
+});
 
 test('[W-17] a member without data rejects watches', async (t) => {
   const { stage, world, clientOf } = await start(t);

@@ -126,7 +126,7 @@ export class Peer {
 
   #untriedSource(): Source | undefined {
     // A host that vanishes leaves its links open, so a missed ping counts as well.
-    if (this.isUp && this.#silentTicks <= pingTicks) return undefined;
+    if (this.isResponsive) return undefined;
     const source = this.#events.source();
     const dialedIp = this.#foundAt?.ip ?? this.#link?.remoteIp;
     return source?.ip === dialedIp ? undefined : source;
