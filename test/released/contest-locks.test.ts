@@ -26,8 +26,8 @@ await withVersions(releases, (released) => {
 
   test('a semaphore keeps its limit when processes of all versions compete and resize it', async (t) => {
     // Four processes cannot run all versions at once.
-    for (const some of [released.slice(0, 3), released.slice(-3)]) {
-      const versions = [present, ...some];
+    for (let first = 0; first < released.length; first += 3) {
+      const versions = [present, ...released.slice(first, first + 3)];
       const { shared, entries } = await contendForPermits(t, 3, {
         ...size,
         contenders: 4,
