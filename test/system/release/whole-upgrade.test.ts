@@ -1,6 +1,6 @@
 /**
  * Members, services and reboot agents are upgraded from 1.0 and from each later release, while all of them work.
- * An upgrade from the latest release is also rolled back.
+ * An upgrade from a release with the current cluster version is also rolled back.
  */
 import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
@@ -10,7 +10,7 @@ import { type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '@lockstep/client';
 import { commandOf } from '../../released/build.ts';
-import { latestRelease, releasesSince } from '../../released/releases.ts';
+import { releasesSince } from '../../released/releases.ts';
 import type { Libraries, ReleasedVersion } from '../../released/version.ts';
 import { withVersions } from '../../released/with-versions.ts';
 import { lockstep, Program, temporaryDirectory, until } from '../../support/processes.ts';
@@ -185,7 +185,8 @@ async function upgrade(
   await allWorkGoesOn();
   const order = [switchMembers, switchClients];
   for (const step of first === 'members' ? order : order.reverse()) await step();
-  if (released.name === latestRelease) for (const step of order) await step(command);
+  if (releasesSince('19bf1c8').includes(released.name))
+    for (const step of order) await step(command);
   await allWorkGoesOn();
   await stopAll();
 
