@@ -89,7 +89,7 @@ await withVersions(['a5d7deb'], ([old]) => {
   });
 });
 
-await withVersions(['085b682', '7b56f3a'], (versions) => {
+await withVersions(['085b682', '7b56f3a', '19bf1c8'], (versions) => {
   for (const released of versions) {
     testJobSchedules(released);
     testRequestedRuns(released);

@@ -349,9 +349,15 @@ await withVersions(releasesSince('085b682'), (released) => {
     test(`a canary's stop and the limit hold after a coordinator of the ${version.name} version has taken over`, async (t) => {
       const fleet = await startWithoutCoordinator(t);
       await fleet.group('web', { ...policy, canary: 'early' });
-      stand(fleet, version);
+      // Coordinators before 1.4 yield to this version. Later ones have its priority, so they must queue behind it.
+      const yields = !releasesSince('2d41321').includes(version.name);
+      if (yields) stand(fleet, version);
       await fleet.pass(5_000);
       const resign = stand(fleet, present);
+      if (!yields) {
+        await fleet.pass(5_000);
+        stand(fleet, version);
+      }
       const first = fleet.add('first', { group: 'early', ...slow });
       first.habits.installed = 'v2';
       await fleet.inState('first', 'done');

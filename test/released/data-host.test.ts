@@ -1,10 +1,14 @@
 /** Tests that this version continues with the files that a released version left on a host. */
 import assert from 'node:assert/strict';
-import { rmSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { areTrialsOn, LinuxHost, StateDirectory } from '@lockstep/reboot-coordinator/node';
+import { decodeInvitation } from '../../cli/src/cluster/set-up/invitation.ts';
 import { decodeToken } from '../../cli/src/reboots/set-up/token.ts';
+import { pastMembership } from '../../cli/src/set-up/membership-record.ts';
+import { pathsBelow } from '../../cli/src/set-up/paths.ts';
+import { apt } from '../../recipes/reboot-coordinator/src/node/install/apt.ts';
 import { bootByGrub, kernels } from '../../recipes/reboot-coordinator/test/support/fake-grub.ts';
 import { FakeRoot } from '../../recipes/reboot-coordinator/test/support/fake-root.ts';
 import { unpack } from './data/archive.ts';
@@ -15,7 +19,7 @@ import {
   storedFile,
   temporaryDirectory,
 } from './data/stored-member.ts';
-import { joinToken, storedPackages, storedSlot } from './data/stored-values.ts';
+import { invitation, joinToken, storedPackages, storedSlot } from './data/stored-values.ts';
 import { type Release, releasesSince } from './releases.ts';
 
 const onLinux = { skip: process.platform !== 'linux' && 'the agent needs Linux' };
@@ -79,14 +83,54 @@ for (const release of releasesSince('7b56f3a')) {
 
     test('a member that has given way stays down until its note is deleted', async (t) => {
       const dataDir = storedDirectory(t, release, 'gave-way');
+      const storedReason = releasesSince('2d41321').includes(release)
+        ? 'would cause split brain'
+        : 'would begin a second store';
       await assert.rejects(
         startStored(dataDir).then((member) => member.stop()),
-        /would begin a second store.*gave-way\.txt/,
+        new RegExp(`${storedReason}.*gave-way\\.txt`),
       );
       rmSync(join(dataDir, 'gave-way.txt'));
       await using member = await startStored(dataDir);
       const { stdout } = await command(member.clientAddress, 'get', '', '--prefix', '--count-only');
       assert.equal(JSON.parse(stdout.toString()).count, 1);
+    });
+  });
+}
+
+for (const release of releasesSince('2d41321')) {
+  describe(`files that ${release} writes and 1.3 did not`, () => {
+    test('an agent knows that it was shut down gracefully', onLinux, async (t) => {
+      assert.equal((await storedHost(t, release).host.machine()).wasStoppedCleanly, true);
+    });
+
+    test('an installation skips what the last dry run of apt has skipped', onLinux, async (t) => {
+      const { root } = storedHost(t, release);
+      const { env } = await apt(root.bareEnv, join(root.path, 'apt')).installation([], []);
+      assert.match(readFileSync(env.APT_CONFIG, 'utf8'), /Package-Blacklist \{ "libbad\$"; \}/);
+    });
+
+    test('an invitation carries the extended certificate of a running member', (t) => {
+      assert.deepEqual(
+        decodeInvitation(storedHost(t, release).root.read('invitation')),
+        invitation,
+      );
+    });
+
+    test('a host from init knows that its member has always been alone', async (t) => {
+      const paths = pathsBelow(storedDirectory(t, release, 'first-host'));
+      assert.equal(await pastMembership(paths), 'single');
+    });
+
+    test('a host knows that its cluster has had other members', async (t) => {
+      assert.equal(await pastMembership(pathsBelow(storedHost(t, release).root.path)), 'multiple');
+    });
+
+    test('a removed member stays down while its former peers are unreachable', async (t) => {
+      await assert.rejects(
+        startStored(storedDirectory(t, release, 'removed')).then((member) => member.stop()),
+        /member a was removed from the cluster.*gave-way\.txt/,
+      );
     });
   });
 }

@@ -111,6 +111,11 @@ function withRepairStep(expected: Readonly<Record<string, unknown>>): typeof exp
   return { ...expected, cure };
 }
 
+/** A JSON reviver for the output of 1.3.0 and earlier. Later releases already report problems this way. */
+export function withCurrentProblems(_name: string, value: unknown): unknown {
+  return isObject(value) ? withoutFalseAlarm(withRepairStep(value)) : value;
+}
+
 /** Returns the arguments of a command for a member. The default output is JSON. */
 export function commandLine(
   args: readonly string[],
@@ -185,7 +190,7 @@ function fieldDifferences(expected: unknown, actual: unknown, path: string): Dif
     return expected.flatMap((entry, at) => fieldDifferences(entry, actual[at], below(path, at)));
   }
   if (isObject(expected) && isObject(actual)) {
-    return Object.entries(withoutFalseAlarm(withRepairStep(expected))).flatMap(([name, value]) =>
+    return Object.entries(expected).flatMap(([name, value]) =>
       fieldDifferences(value, actual[name], below(path, name)),
     );
   }

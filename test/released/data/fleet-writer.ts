@@ -6,6 +6,7 @@ const { Agent, Operator } = released.rebootCoordinator;
 
 type AgentOptions = ConstructorParameters<typeof Agent>[1];
 type Host = AgentOptions['host'];
+type Installer = NonNullable<Host['installer']>;
 type Operator = InstanceType<typeof Operator>;
 type HostStatus = Awaited<ReturnType<Operator['status']>>['hosts'][number];
 
@@ -15,6 +16,20 @@ export const red = {
   check: async () => ({ isGreen: false, why: 'port 443 is closed' }) as const,
 };
 export const noNeed = { needsReboot: async () => ({ needed: 'no' }) as const };
+
+/** Returns a host that needs no reboot, and has these updates until they are installed. */
+export function withUpdates(packages: readonly string[], install: Installer['install']) {
+  let pending = packages;
+  const installer: Installer = {
+    pending: async () => ({ packages: pending }),
+    install: (facts, signal) => {
+      pending = [];
+      return install(facts, signal);
+    },
+    isRunning: async () => false,
+  };
+  return { ...noNeed, installer };
+}
 
 interface StartedAgent extends OwnProcess {
   readonly running: Promise<void>;

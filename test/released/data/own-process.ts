@@ -5,6 +5,8 @@ import { released } from './latest.ts';
 export interface OwnProcess {
   readonly client: InstanceType<typeof released.client.Client>;
   crash(): void;
+  /** Undoes `crash`, as when a network partition heals. */
+  reconnect(): void;
 }
 
 /** In seconds. No stored lease expires during a test. */
@@ -21,7 +23,7 @@ export class OwnProcesses {
   async start(): Promise<OwnProcess> {
     const proxy = await TcpProxy.start(this.#address);
     const client = new released.client.Client({ endpoints: proxy.address, learnEndpoints: false });
-    const own = { client, crash: () => proxy.silence() };
+    const own = { client, crash: () => proxy.silence(), reconnect: () => proxy.restore() };
     this.#all.push(own);
     return own;
   }

@@ -43,6 +43,13 @@ export const updateQuestions: readonly (readonly string[])[] = [
   ['reboot', 'history'],
 ];
 
+export const jobQuestions: readonly (readonly string[])[] = [
+  ['jobs', 'jobs/stopping'],
+  ['jobs', 'jobs/claimed'],
+  // Tests set their clock to the time in this output.
+  ['reboot', 'status'],
+];
+
 export const userQuestions: readonly (readonly string[])[] = [
   prefix(''),
   ['auth', 'status'],

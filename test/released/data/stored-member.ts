@@ -8,8 +8,15 @@ import { type RunningMember, type StartOptions, startMember } from '@lockstep/se
 import { restoreBackup } from '@lockstep/server/backup';
 import { systemClock } from '../../../client/src/clock.ts';
 import { lockstep, startLockstep } from '../../support/command.ts';
-import type { Release } from '../releases.ts';
-import { type Answer, commandLine, differences, documentsIn, type Expected } from './answers.ts';
+import { type Release, releasesSince } from '../releases.ts';
+import {
+  type Answer,
+  commandLine,
+  differences,
+  documentsIn,
+  type Expected,
+  withCurrentProblems,
+} from './answers.ts';
 import { unpack } from './archive.ts';
 import { lastKey, snapshotFile, users } from './stored-values.ts';
 
@@ -21,7 +28,8 @@ export const storedFile = (release: Release, name: string) =>
   fileURLToPath(new URL(`${release}/${name}`, import.meta.url));
 
 export function expectedOf(release: Release, name: string): Expected {
-  return JSON.parse(readFileSync(storedFile(release, `${name}.json`), 'utf8'));
+  const reviver = releasesSince('2d41321').includes(release) ? undefined : withCurrentProblems;
+  return JSON.parse(readFileSync(storedFile(release, `${name}.json`), 'utf8'), reviver);
 }
 
 export function temporaryDirectory(t: TestLike): string {

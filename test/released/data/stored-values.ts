@@ -112,3 +112,25 @@ export const firstHost = {
   rootMarker: '{root}',
   filesWithPaths: ['member', 'dropIn', 'admin', 'agent'],
 } as const;
+
+/** Since 1.4: the updates of the fleet in `canaries.br`. Each scenario has its own, because a block affects all groups. */
+export const canaryUpdates = {
+  passedPackage: 'libgood=2',
+  blockedPackage: 'libbad=2',
+  kernelPackage: 'linux-image-6=6',
+  passedKernel: 'v2',
+  pausedKernel: 'v3',
+  suspectKernel: 'v4',
+  recentKernel: 'v5',
+  blockedKernel: 'v9',
+} as const;
+
+/** Since 1.4: an invitation that adds a name to the certificate of a running member. */
+export const invitation = {
+  address: 'store-2.example:2379',
+  memberId: '2',
+  endpoints: joinToken.endpoints,
+  ca: joinToken.ca,
+  login: { name: 'invited', password: 'guest of the stored data' },
+  extendedCertificate: '-----BEGIN CERTIFICATE-----\nBBBB\n-----END CERTIFICATE-----\n',
+} as const;

@@ -83,3 +83,17 @@ export async function giveWay(flags: readonly string[]): Promise<string> {
   await cluster.kill();
   return dataDir;
 }
+
+/** Returns the data directory of a member that has recorded its removal from the cluster. */
+export async function removeMember(flags: readonly string[]): Promise<string> {
+  const cluster = new RealCluster(await planMembers(3, flags));
+  await cluster.start(command);
+  await cluster.caughtUp();
+  const removed = cluster.member(0);
+  const args = ['member', 'remove', removed.name, '--endpoints', cluster.member(1).address];
+  const { code, stderr } = await lockstep(args, { command });
+  assert.equal(code, 0, stderr);
+  await removed.program.ended();
+  await cluster.kill();
+  return removed.plan.dataDir;
+}

@@ -3,7 +3,7 @@
  *
  * npm run released:data
  *
- * Run it once per release, with etcd installed. It takes ten minutes.
+ * Run it once per release, with etcd installed. It takes fifteen minutes.
  */
 
 import assert from 'node:assert/strict';
@@ -24,6 +24,7 @@ import { OwnProcesses } from './own-process.ts';
 import {
   clusterQuestions,
   gatewayQuestions,
+  jobQuestions,
   memberQuestions,
   newMemberQuestions,
   settingsQuestions,
@@ -33,7 +34,8 @@ import {
 } from './questions.ts';
 import { lastKey, snapshotFile, users } from './stored-values.ts';
 import { writeBackends } from './write-backends.ts';
-import { giveWay, writeCluster } from './write-cluster.ts';
+import { writeCanaries } from './write-canaries.ts';
+import { giveWay, removeMember, writeCluster } from './write-cluster.ts';
 import { writeFirstHost } from './write-first-host.ts';
 import { writeFleet } from './write-fleet.ts';
 import { writeHost } from './write-host.ts';
@@ -45,6 +47,7 @@ import {
   writeJobs,
   writeLocks,
   writeRendezvous,
+  writeUnfinishedRuns,
 } from './write-recipes.ts';
 import { compactsSoon, writeSettings } from './write-settings.ts';
 import { eightDaysAgo, writeLongWait, writeUpdates } from './write-updates.ts';
@@ -207,14 +210,19 @@ async function writeUpdatesDirectory(): Promise<void> {
   pack(plan.dataDir, join(folder, 'updates.br'));
 }
 
-async function writeBackendsDirectory(): Promise<void> {
+/** Stores a member whose clients have all crashed after `write`. */
+async function writeScenario(
+  name: string,
+  write: (processes: OwnProcesses) => Promise<void>,
+  questions: readonly (readonly string[])[],
+): Promise<void> {
   const member = await startAlone();
   const processes = new OwnProcesses(member.address);
-  await writeBackends(processes);
+  await write(processes);
   processes.crashAll();
-  save('backends', { answers: await askAll(member.address, updateQuestions), onceCalls: [] });
+  save(name, { answers: await askAll(member.address, questions), onceCalls: [] });
   await member.stop();
-  pack(member.plan.dataDir, join(folder, 'backends.br'));
+  pack(member.plan.dataDir, join(folder, `${name}.br`));
 }
 
 async function writeFirstHostFiles(): Promise<void> {
@@ -228,6 +236,10 @@ async function writeHostFiles(): Promise<void> {
 
 async function writeGaveWayDirectory(): Promise<void> {
   pack(await giveWay(flags), join(folder, 'gave-way.br'));
+}
+
+async function writeRemovedDirectory(): Promise<void> {
+  pack(await removeMember(flags), join(folder, 'removed.br'));
 }
 
 async function writeClusterDirectories(): Promise<void> {
@@ -274,10 +286,13 @@ const parts = {
   users: writeUserDirectory,
   settings: writeSettingsDirectory,
   updates: writeUpdatesDirectory,
-  backends: writeBackendsDirectory,
+  backends: () => writeScenario('backends', writeBackends, updateQuestions),
+  canaries: () => writeScenario('canaries', writeCanaries, updateQuestions),
+  jobs: () => writeScenario('jobs', writeUnfinishedRuns, jobQuestions),
   host: writeHostFiles,
   'first-host': writeFirstHostFiles,
   'gave-way': writeGaveWayDirectory,
+  removed: writeRemovedDirectory,
   gateway: writeEtcdDirectory,
   member: writeMember,
 };

@@ -1,4 +1,4 @@
-/** Writes the files that 1.2 keeps on a host, below a simulated root directory. */
+/** Writes the files that a release keeps on a host, below a simulated root directory. */
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,7 +9,13 @@ import { atExit, lockstep } from '../../support/processes.ts';
 import { releasedCheckout } from '../checkout.ts';
 import { latestRelease } from '../releases.ts';
 import { releasedCommand as command, released } from './latest.ts';
-import { joinToken, storedPackages, storedSlot } from './stored-values.ts';
+import {
+  canaryUpdates,
+  invitation,
+  joinToken,
+  storedPackages,
+  storedSlot,
+} from './stored-values.ts';
 
 const { LinuxHost, StateDirectory, switchTrialsOn } = released.rebootNode;
 
@@ -18,7 +24,8 @@ export async function writeHost(endpoints: string): Promise<string> {
   const root = new FakeRoot({ after: atExit });
   await writeAgentFiles(root);
   await writeFollowedFiles(root, endpoints);
-  root.write('join-token', await encodedToken());
+  await writeSkippedPackages(root);
+  await writeSetupFiles(root);
   rmSync(join(root.path, 'programs'), { recursive: true });
   return root.path;
 }
@@ -48,6 +55,7 @@ async function writeAgentFiles(root: FakeRoot): Promise<void> {
   ]) {
     assert.deepEqual(result, { isDone: true });
   }
+  await host.recordCleanStop(true);
   await state.close();
 }
 
@@ -62,9 +70,32 @@ async function writeFollowedFiles(root: FakeRoot, endpoints: string): Promise<vo
   }
 }
 
-/** Calls the release's own function, because `lockstep reboot init` would change this machine. */
-async function encodedToken(): Promise<string> {
-  const sources = await releasedCheckout(latestRelease);
-  const file = pathToFileURL(join(sources, 'cli/src/reboots/set-up/token.ts'));
-  return (await import(file.href)).encodeToken(joinToken);
+/** Leaves the result of a dry run in which a fake unattended-upgrade has offered a blocked package. */
+async function writeSkippedPackages(root: FakeRoot): Promise<void> {
+  const { apt } = await releasedModule('recipes/reboot-coordinator/src/node/install/apt.ts');
+  root.program(
+    'unattended-upgrade',
+    `if grep -q libbad "$APT_CONFIG"; then echo 'No packages found that can be upgraded'; exit; fi
+    echo 'Packages that will be upgraded: libbad'
+    echo 'libbad 1 all none < 2 all none /libbad.deb'`,
+  );
+  const blocked = [canaryUpdates.blockedPackage];
+  const { signal } = new AbortController();
+  const { skipped } = await apt(root.env, join(root.path, 'apt')).list(blocked, signal);
+  assert.deepEqual(skipped, blocked);
+}
+
+/** Calls the release's own functions, because `init` and `join` would change this machine. */
+async function writeSetupFiles(root: FakeRoot): Promise<void> {
+  const { encodeToken } = await releasedModule('cli/src/reboots/set-up/token.ts');
+  root.write('join-token', encodeToken(joinToken));
+  const { encodeInvitation } = await releasedModule('cli/src/cluster/set-up/invitation.ts');
+  root.write('invitation', encodeInvitation(invitation));
+  const { pathsBelow } = await releasedModule('cli/src/set-up/paths.ts');
+  const { recordMembership } = await releasedModule('cli/src/set-up/membership-record.ts');
+  recordMembership(pathsBelow(root.path), true);
+}
+
+async function releasedModule(path: string) {
+  return import(pathToFileURL(join(await releasedCheckout(latestRelease), path)).href);
 }

@@ -3,7 +3,7 @@ import { releasedCommand as command, released } from './latest.ts';
 import { longTtl, type OwnProcesses } from './own-process.ts';
 import { resizedLimits, retriedJob } from './stored-values.ts';
 
-const { Election, PeriodicJob, pauseJob } = released.election;
+const { Election, inspectJob, PeriodicJob, pauseJob } = released.election;
 const { Mutex, RwLock, Semaphore } = released.locks;
 const { Barrier, Countdown, DoubleBarrier, Group } = released.rendezvous;
 
@@ -172,6 +172,40 @@ export async function writeJobHistory(processes: OwnProcesses): Promise<void> {
   });
   void interrupted.run();
   await until('a job runs', async () => (await interrupted.status()).lastRun?.state === 'running');
+}
+
+/** Writes a run whose process is shutting down, and the claim of a task that has outlived its lease. */
+export async function writeUnfinishedRuns(processes: OwnProcesses): Promise<void> {
+  const { client } = await processes.start();
+  const start = async (name: string, ttl: number) => {
+    const own = await processes.start();
+    let hasStarted = false;
+    const task = () => {
+      hasStarted = true;
+      return new Promise(() => {});
+    };
+    const job = new PeriodicJob(own.client, name, { identity: 'host-1', ttl, ...retriedJob, task });
+    void job.run({ onError: () => {} });
+    await until('a task has started', () => hasStarted);
+    return { ...own, job };
+  };
+
+  void (await start('jobs/stopping', longTtl)).job.stop();
+  await until('the shutdown is recorded', async () => {
+    const { kvs } = await client.range({ prefix: 'jobs/stopping' });
+    return kvs.some(({ value }) => value.includes('"stops":1'));
+  });
+
+  // The claim gets the same TTL, and must outlast a test.
+  const ttl = 60;
+  const { crash, reconnect } = await start('jobs/claimed', ttl);
+  const status = () => inspectJob(client, 'jobs/claimed');
+  crash();
+  await until('the lease has expired', async () => !(await status()).leader, {
+    withinMs: 2 * ttl * 1_000,
+  });
+  reconnect();
+  await until('the task has a claim', async () => (await status()).blockedBy);
 }
 
 /** Writes the results of a command under `lock --once-within`: a success, and then a failure. */

@@ -1,7 +1,7 @@
 /** Writes what 1.2 has added to a fleet: installations, trial boots, stops with their failures, doubts and webhooks. */
 import assert from 'node:assert/strict';
 import { until } from '../../support/processes.ts';
-import { done, FleetWriter, never, noNeed, red } from './fleet-writer.ts';
+import { done, FleetWriter, never, noNeed, red, withUpdates } from './fleet-writer.ts';
 import { released } from './latest.ts';
 import { longTtl, type OwnProcess, type OwnProcesses } from './own-process.ts';
 import { kindsOfUpdates, storedPackages, webhook } from './stored-values.ts';
@@ -9,7 +9,6 @@ import { kindsOfUpdates, storedPackages, webhook } from './stored-values.ts';
 const { Coordinator, FleetLock, Operator } = released.rebootCoordinator;
 
 type Habits = Parameters<FleetWriter['start']>[1];
-type Installer = NonNullable<Habits['installer']>;
 
 const dayMs = 24 * 3_600_000;
 const longMs = longTtl * 1_000;
@@ -64,20 +63,6 @@ export async function writeUpdates(processes: OwnProcesses): Promise<void> {
   over.abort();
   await coordinator;
   await checkCompleteness(own);
-}
-
-/** Returns a host that needs no reboot, and has these updates until they are installed. */
-function withUpdates(packages: readonly string[], install: Installer['install']): Habits {
-  let pending = packages;
-  const installer: Installer = {
-    pending: async () => ({ packages: pending }),
-    install: (facts, signal) => {
-      pending = [];
-      return install(facts, signal);
-    },
-    isRunning: async () => false,
-  };
-  return { ...noNeed, installer };
 }
 
 async function writeInstallations(fleet: FleetWriter): Promise<void> {

@@ -1,7 +1,8 @@
-import { releases, upgradedInCi } from '../../released/releases.ts';
+import { releases, releasesSince, upgradedInCi } from '../../released/releases.ts';
 import { testOneLockDuringUpgrade } from '../upgrades/released-lock-contest.ts';
 import { testUpgradeFrom } from '../upgrades/released-upgrade.ts';
 
 for (const release of releases.filter((one) => !upgradedInCi.includes(one)))
   await testUpgradeFrom(release);
-testOneLockDuringUpgrade('085b682');
+for (const release of releasesSince('085b682').filter((one) => !upgradedInCi.includes(one)))
+  testOneLockDuringUpgrade(release);
