@@ -13,7 +13,7 @@ import {
 } from '@lockstep/election';
 import { LimitMismatchError, Mutex, RwLock, Semaphore } from '@lockstep/locks';
 import { Barrier, Countdown, DoubleBarrier, Group } from '@lockstep/rendezvous';
-import { endLeases, openMember } from './data/stored-member.ts';
+import { compareAnswers, endLeases, expectedOf, openMember } from './data/stored-member.ts';
 import { resizedLimits, retriedJob } from './data/stored-values.ts';
 import { releases, releasesSince } from './releases.ts';
 
@@ -236,6 +236,39 @@ for (const release of releasesSince('7b56f3a')) {
       for (const limit of resizedLimits)
         assert.equal(await (await tryWith(limit))?.release(), true);
       await assert.rejects(tryWith(4), LimitMismatchError);
+    });
+  });
+}
+
+for (const release of releasesSince('2d41321')) {
+  describe(`unfinished runs stored by ${release}`, () => {
+    test('commands print the released status of the jobs', async (t) => {
+      const { member } = await openMember(t, release, 0, 'jobs');
+      assert.deepEqual(await compareAnswers(member, expectedOf(release, 'jobs').answers), []);
+    });
+
+    test('a claim names the host whose task has outlived its lease', async (t) => {
+      const { client } = await openMember(t, release, 0, 'jobs');
+      assert.equal((await inspectJob(client, 'jobs/claimed')).blockedBy, 'host-1');
+    });
+
+    test('an attempt that a shutdown has cut off uses no retry', limit, async (t) => {
+      const { client, signal } = await openMember(t, release, 0, 'jobs');
+      await endLeases(client);
+      const attempts: number[] = [];
+      await new Promise<void>((resolve, reject) => {
+        new PeriodicJob(client, 'jobs/stopping', {
+          ...retriedJob,
+          retryDelayMs: 1,
+          task: (_, { attempt }) => {
+            if (attempts.push(attempt) <= retriedJob.retries) throw new Error('no mail');
+            resolve();
+          },
+        })
+          .run({ signal, onError: () => {} })
+          .catch(reject);
+      });
+      assert.deepEqual(attempts, [2, 3, 4]);
     });
   });
 }
