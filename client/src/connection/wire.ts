@@ -107,7 +107,6 @@ export class Wire {
       start: () => this.start(),
       send: (frames) => link.send(frames),
       failover: link.failover,
-      hasOtherEndpoints: () => machine.endpoints.length > 1,
       drop: (reason) => link.drop(reason),
       greeting: () => this.greeting,
       failures: () => machine.failures(),

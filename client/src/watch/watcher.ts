@@ -52,7 +52,6 @@ export interface WatchLink {
   readonly isUp: boolean;
   readonly failover: Pick<Failover, 'report' | 'problem'>;
   start(): void;
-  hasOtherEndpoints(): boolean;
   drop(reason: string): void;
 }
 
@@ -409,7 +408,8 @@ export class Watcher {
     subscription.listing = undefined;
     enterState(subscription, 'stopped');
     // The next listing skips the keys in `known`, which were delivered already.
-    if (this.#mayRetry(error) || error instanceof CompactedError) this.#retryLater(subscription);
+    if (this.#mayRetry(subscription, error) || error instanceof CompactedError)
+      this.#retryLater(subscription);
     else this.#observeOrFail(subscription, error);
   }
 
@@ -434,7 +434,7 @@ export class Watcher {
     ) {
       // No retry helps until the program closes other watches.
       this.#observeOrFail(subscription, error);
-    } else if (this.#mayRetry(error)) {
+    } else if (this.#mayRetry(subscription, error)) {
       // The member may have started the watch despite the timeout.
       if (error.code === 'deadline_exceeded') this.#cancelAtMember(watchId);
       if (error.code === 'no_leader') this.#link.failover.report('canceled', error.message);
@@ -442,10 +442,10 @@ export class Watcher {
     } else this.#observeOrFail(subscription, error);
   }
 
-  /** A watch outlasts a corrupt member if the client knows of others, even while they are down. */
-  #mayRetry(error: unknown): error is LockstepError {
+  /** Once a watch has started, it outlasts a corrupt member as it would a dead one. */
+  #mayRetry({ synced }: Subscription, error: unknown): error is LockstepError {
     if (!(error instanceof LockstepError)) return false;
-    return error.retryable || (error.code === 'corrupt' && this.#link.hasOtherEndpoints());
+    return error.retryable || (error.code === 'corrupt' && synced);
   }
 
   #observeOrFail(subscription: Subscription, error: unknown): void {

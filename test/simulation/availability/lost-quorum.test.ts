@@ -69,3 +69,22 @@ for (const members of [1, 3]) {
     assert.equal(stage.dials - dials, 3);
   });
 }
+
+test('a watch waits on a corrupt member until its proxy offers another one', async (t) => {
+  const { stage, world } = await start(t, 'member list');
+  const { dial } = world.clientOptions();
+  let target = stage.first;
+  const client = world.client(0, {
+    endpoints: 'proxy:1',
+    learnEndpoints: false,
+    dial: (url, handler) => dial(url.replace('proxy:1', target.host.address), handler),
+  });
+  const watch = client.watch({ key: 'flag' });
+  await world.advanceUntil(watch.ready());
+  faults.corrupt.inject(stage, stage.first);
+  await world.advance(3_000);
+  await world.advanceUntil(stage.bystander().put('flag', 'off'));
+  target = world.members[1];
+  const { value: event } = await world.advanceUntil(watch[Symbol.asyncIterator]().next());
+  assert.equal(event.value, 'off');
+});
