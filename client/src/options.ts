@@ -49,6 +49,7 @@ export interface ClientOptions {
   /**
    * Timeout for each connection attempt in milliseconds. Default 2,000. If an `auth` or `tls`
    * callback takes longer, the next attempt uses its result, and later calls to it get more time.
+   * Browsers delay new connections after repeated failures, so they then get 5 seconds more.
    */
   readonly connectTimeoutMs?: number | undefined;
   /** Also connect to members from the cluster's member list. Default true. */

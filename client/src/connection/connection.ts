@@ -84,6 +84,11 @@ export class ConnectionMachine {
     return this.#endpoints[this.#current];
   }
 
+  /** Failures since the last stable connection. */
+  get failureCount(): number {
+    return this.#failures;
+  }
+
   /** The addresses after the current one, in the order in which the client would try them. */
   get otherEndpoints(): readonly string[] {
     const [all, at] = [this.#endpoints, this.#current];

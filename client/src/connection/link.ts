@@ -30,6 +30,8 @@ export interface LinkOptions extends FailoverOptions, Pick<ChannelOptions, 'conn
 
 /** The part of the connect timeout for which a search can delay the first connection. */
 const searchShare = 0.75;
+/** Until then, a browser adds no noticeable delay, and a longer timeout would only slow down failover. */
+const failuresBeforeDelay = 8;
 
 /** Keeps one connection open until closed: reconnects when it is lost, and moves when {@link Failover} says so. */
 export class Link {
@@ -51,7 +53,8 @@ export class Link {
     this.#clock = options.clock;
     this.#handler = handler;
     this.failover = new Failover(options, {
-      prepare: () => this.#prepare(),
+      // A slow probe does not hold up the others.
+      prepare: () => this.#prepare(true),
       isOwnStore: (greeting) => this.#isOwnStore(greeting),
       exhausted: ({ tls }) => {
         // The next search also tries members that were added to the DNS.
@@ -98,7 +101,7 @@ export class Link {
     try {
       if (waitMs > 0) await pause(this.#clock, waitMs, signal);
       signal.throwIfAborted();
-      const options = await this.#prepare();
+      const options = await this.#prepare(this.#machine.failureCount >= failuresBeforeDelay);
       signal.throwIfAborted();
       if (isDomain(endpoint)) {
         await lookUpDomain(endpoint, options.tls, this.#options);
@@ -114,11 +117,12 @@ export class Link {
     }
   }
 
-  async #prepare(): Promise<ChannelOptions> {
-    const { dial, tls } = this.#options;
+  async #prepare(allowsDelay: boolean): Promise<ChannelOptions> {
+    const { dial, tls, clock, connectTimeoutMs } = this.#options;
     this.#dial ??= dial ?? (await platform.dial());
     return {
-      ...this.#options,
+      clock,
+      connectTimeoutMs: connectTimeoutMs + (allowsDelay ? platform.dialDelayMsMax : 0),
       dial: this.#dial,
       tls: typeof tls === 'function' ? await tls() : tls,
     };

@@ -41,4 +41,6 @@ export const connections: WeakMap<object, unknown> = new WeakMap();
 /** For browsers and other runtimes with a built-in WebSocket. */
 export const platform: Platform = {
   dial: async () => dialBrowser,
+  // Chromium waits 1 to 5 seconds.
+  dialDelayMsMax: 5_000,
 };

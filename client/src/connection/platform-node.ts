@@ -29,6 +29,7 @@ export const connections: WeakMap<object, unknown> = shared('connections 2', () 
  */
 export const platform: Platform = {
   dial: async () => (await import('./transport-node.ts').catch(explainBundle)).dialNode,
+  dialDelayMsMax: 0,
   onStopSignal,
   guard: async (client, lease) =>
     (await import('../guardian/guardian-node.ts')).Guardian.guard(client, lease),

@@ -10,6 +10,8 @@ import type { Wire } from './wire.ts';
  */
 export interface Platform {
   dial(): Promise<Dial>;
+  /** How long the runtime may hold back a new connection after many have failed. */
+  readonly dialDelayMsMax: number;
   /** Stops a service at a signal, and then ends the process. Undefined in browsers. */
   readonly onStopSignal?: (service: Service) => void;
   /** Has a lease revoked when this process dies. Undefined in browsers. */
