@@ -140,13 +140,16 @@ async function probe(context: Context, endpoint: string): Promise<Probe> {
 }
 
 /** Returns who has answered, and why that member is unhealthy; '' if it is healthy. */
-async function check(client: Client): Promise<[Ids, string]> {
+async function check(client: Client): Promise<[Ids | undefined, string]> {
   const { describeUnhealthy } = await import('@lockstep/client/internal/base');
   const status = await statusOf(client);
+  const problem = status?.unhealthy && describeUnhealthy(status.unhealthy, status.name);
   // Without a leader, the read waits for an election in progress.
-  if (status?.unhealthy !== undefined && status.leaderId !== null)
-    return [status.header, describeUnhealthy(status.unhealthy, status.name)];
-  const header = await read(client);
+  if (problem && status.leaderId !== null) return [status.header, problem];
+  const header = await read(client).catch((error: unknown) => {
+    if (!problem) throw error;
+  });
+  if (!header) return [undefined, problem ?? ''];
   if (status?.otherStores === undefined) return [header, ''];
   const addresses = status.otherStores.join(' and ');
   return [
