@@ -397,6 +397,8 @@ export interface StoreStatus {
   readonly isCorrupt: boolean;
   /** Undefined while the member can do its job. */
   readonly unhealthy: UnhealthyReason | undefined;
+  /** True if the member is unhealthy in a way that could make its watches fall behind unnoticed. */
+  readonly mayMissChanges?: boolean | undefined;
   readonly revision: number;
   readonly term: number;
   readonly lastIndex: number;

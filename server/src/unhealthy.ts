@@ -1,10 +1,8 @@
 import { describeUnhealthy, type UnhealthyReason } from '@lockstep/client/internal/base';
 import { TableError } from '@lockstep/client/protocol';
 
-/** Returns true if a member that is unhealthy for this reason cannot count on receiving further changes. */
-export function blocksProgress(
-  reason: UnhealthyReason | undefined,
-): reason is Exclude<UnhealthyReason, 'corrupt' | 'disk_full'> {
+/** Returns true if calls may wait indefinitely on a member that is unhealthy for this reason. */
+export function blocksProgress(reason: string | undefined): boolean {
   return reason !== undefined && reason !== 'corrupt' && reason !== 'disk_full';
 }
 

@@ -414,6 +414,7 @@ export class MemberStore implements Store {
       isLearner: !isVoter(raft.membership, options.memberId),
       isCorrupt: this.#member.isCorrupt,
       unhealthy: this.#member.health.reason,
+      mayMissChanges: this.#member.health.mayMissChanges,
       revision: store.revision,
       term: raft.term,
       lastIndex: raft.lastIndex,

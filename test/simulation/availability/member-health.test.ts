@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Maintenance, Members } from '@lockstep/client';
+import { LiveCache, Maintenance, Members } from '@lockstep/client';
 import { HealthPages } from '../../../server/src/api/json/http/health-pages.ts';
 import { faults, foreverMs } from './faults.ts';
 import { Stage } from './stage.ts';
@@ -86,13 +86,17 @@ test('[W-17] the other members name an unhealthy one until it recovers', async (
 
 for (const members of [1, 3]) {
   test(`when every disk in a cluster of ${members} hangs, each member says so and the leader stays`, async (t) => {
-    const { stage, world, reasons, count, statusCode } = await start(t, { members });
+    const { stage, world, reasons, count, statusCode, clientOf } = await start(t, { members });
     world.members.forEach(hang);
     await world.advance(30_000);
     assert.deepEqual(reasons(), Array(members).fill('disk_stalled'));
     assert.deepEqual([count('stepped_down'), count('unhealthy')], [0, members]);
     assert.equal(await statusCode(stage.first, '/health', 'serializable=true'), 200);
-    assert.equal(await world.advanceUntil(stage.client().get('a')), undefined);
+    for (const member of world.members) {
+      const cache = await world.advanceUntil(LiveCache.open(clientOf(member), 'a'));
+      await world.advance(1_000);
+      assert.equal(cache.isStale, false, 'services can still load their configuration');
+    }
   });
 }
 
@@ -174,12 +178,20 @@ test('[W-17] a member without data rejects watches', async (t) => {
   assert.equal(started.mock.callCount(), 0);
 });
 
+test('a cache is stale if its only member has a hung disk while the others keep writing', async (t) => {
+  const { stage, world, clientOf } = await start(t, { role: 'follower' });
+  const cache = await world.advanceUntil(LiveCache.open(clientOf(stage.first), 'a'));
+  faults['hung disk'].inject(stage, stage.first);
+  await world.advance(20_000);
+  assert(cache.staleMs > 17_000, `stale for ${cache.staleMs} ms`);
+});
+
 test('a client that knows only a member with a full disk can still write and watch', async (t) => {
   const { stage, world, clientOf } = await start(t);
   faults['full disk'].inject(stage, stage.first);
   await world.advance(10_000);
   const client = clientOf(stage.first);
-  const cache = await world.advanceUntil(stage.libraries.client.LiveCache.open(client, 'a'));
+  const cache = await world.advanceUntil(LiveCache.open(client, 'a'));
   await world.advanceUntil(client.put('a', '1'));
   await world.advance(5_000);
   assert.deepEqual([cache.get('a')?.value, cache.isStale], ['1', false]);

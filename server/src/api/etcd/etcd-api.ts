@@ -4,7 +4,6 @@ import { limits, TableError } from '@lockstep/client/protocol';
 import type { Http2Stream } from '../../etcd/http2/http2-stream.ts';
 import { GrpcError, grpcErrorOf } from '../../etcd/messages/status.ts';
 import type { Service } from '../../service/service.ts';
-import { blocksProgress } from '../../unhealthy.ts';
 import type { ByteBudget } from '../byte-budget.ts';
 import type { UnreadBytes } from '../unread-bytes.ts';
 import type { CallCounts } from './grpc/call-counts.ts';
@@ -51,8 +50,8 @@ export class EtcdApi {
     // Clients set `hasleader` to fail at once without a leader (etcd, clientv3.WithRequireLeader).
     const admit = (call: Call): void => {
       if (call.metadata('hasleader') !== 'true') return;
-      const { leaderId, unhealthy } = service.status();
-      if (leaderId === undefined || blocksProgress(unhealthy)) throw new TableError('no_leader');
+      const { leaderId, mayMissChanges } = service.status();
+      if (leaderId === undefined || mayMissChanges) throw new TableError('no_leader');
     };
     const callerOf: GrpcCallSetup['callerOf'] = (call, commonName) =>
       service.authentication.identifyByToken({ token: tokenOf(call), commonName });

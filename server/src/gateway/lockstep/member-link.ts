@@ -1,5 +1,4 @@
 import type { ClientRequest } from 'node:http';
-import type { UnhealthyReason } from '@lockstep/client/internal/base';
 import {
   formatRequest,
   type HeartbeatParams,
@@ -93,7 +92,7 @@ export class MemberLink {
     const { heartbeat, status } = parseFrame(text);
     if (heartbeat !== undefined) this.#options.heartbeat(heartbeat);
     if (status?.leaderId === null || status?.unhealthy !== undefined)
-      this.#suspect(blocksProgress(status.unhealthy as UnhealthyReason | undefined));
+      this.#suspect(blocksProgress(status.unhealthy));
   }
 
   /** @param isStuck true if the calls in flight will not finish. They are given up only once another member has taken over. */

@@ -54,6 +54,15 @@ export class Health {
     return disk.isFull && disk.isTooSmall(options.memberId) ? 'disk_full' : undefined;
   }
 
+  /** If true, an open watch would wrongly suggest that nothing has changed. While no member can write, nothing does. */
+  get mayMissChanges(): boolean {
+    const { raft, links } = this.#member;
+    if (!blocksProgress(this.reason) || raft.role === 'leader') return false;
+    const isAnswered = this.#unansweredTicks < this.#graceTicks;
+    const isLeaderStuck = isAnswered && blocksProgress(links.peer(raft.leader)?.unhealthy);
+    return this.#member.isAwaitingData || !isLeaderStuck;
+  }
+
   /** What the other members are told, so that they can name this one after its clients have left. */
   get announced(): UnhealthyReason | undefined {
     return this.#announced;
@@ -78,8 +87,7 @@ export class Health {
     this.disk.tick();
     this.#trackQuorum();
     const { reason } = this;
-    // An open watch would suggest that nothing has changed.
-    if (blocksProgress(reason)) this.#member.hub.endAll('no_leader');
+    if (this.mayMissChanges) this.#member.hub.endAll('no_leader');
     this.#report(reason);
     // Every new member starts without data.
     if (++this.#ticks < this.#graceTicks || reason === this.#announced) return;

@@ -1,7 +1,7 @@
 import { describeUnhealthy, messageOf } from '@lockstep/client/internal/base';
-import { type Alarm, TableError } from '@lockstep/client/protocol';
+import { type Alarm, errorTable, TableError } from '@lockstep/client/protocol';
 import type { Service } from '../../../service/service.ts';
-import { blocksProgress, unavailableError } from '../../../unhealthy.ts';
+import { blocksProgress } from '../../../unhealthy.ts';
 import { decodeQuery, type Target } from './url.ts';
 
 export interface HealthAnswer {
@@ -127,7 +127,8 @@ async function reads(service: Service, isSerializable: boolean): Promise<void> {
 async function readFault(service: Service, isSerializable: boolean): Promise<string | undefined> {
   if (isSerializable) return undefined;
   const { unhealthy } = service.status();
-  if (blocksProgress(unhealthy)) return unavailableError(unhealthy).message;
+  if (unhealthy === 'no_leader') return errorTable.no_leader.text;
+  if (unhealthy !== undefined && blocksProgress(unhealthy)) return describeUnhealthy(unhealthy);
   try {
     await service.confirmLeadership();
     return undefined;

@@ -21,7 +21,7 @@ import {
   type WatchEndParams,
 } from '@lockstep/client/protocol';
 import { afterLogin, anyone, type Caller } from '../../../service/caller.ts';
-import { blocksProgress, unavailableError } from '../../../unhealthy.ts';
+import { unavailableError } from '../../../unhealthy.ts';
 import type { JsonApi } from '../json-api.ts';
 import { longResultJson } from '../long-lists.ts';
 import type { CallContext } from '../methods/method.ts';
@@ -251,8 +251,8 @@ export class ProtocolConnection {
     }
     const params = parseParams(method, call.params);
     // The other APIs accept the watch and then end it, because their clients treat a rejection as final.
-    const { unhealthy } = this.#api.service.status();
-    if (blocksProgress(unhealthy)) throw unavailableError(unhealthy);
+    const { unhealthy, mayMissChanges } = this.#api.service.status();
+    if (unhealthy !== undefined && mayMissChanges) throw unavailableError(unhealthy);
     const started = watches.create(params, this.#caller, (result) => this.#reply(call, result));
     if (started === undefined) {
       this.#done();
