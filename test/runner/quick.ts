@@ -24,6 +24,9 @@ export const guarantees: Readonly<Record<string, readonly string[]>> = {
     'client/test/cache.test.ts',
     'client/test/watch-random.test.ts',
   ],
+  'a sick member says so and gives up leadership': [
+    'test/simulation/availability/member-health.test.ts',
+  ],
   'all four uses work with the built CLI and real processes': [
     'test/system/always/four-uses.test.ts',
     'test/system/always/walk.test.ts',

@@ -341,6 +341,18 @@ test('a slow disk is reported once, not for every write', () => {
   assert.ok(Number(ms) >= 500, `${ms}`);
 });
 
+test('a stalled disk and its recovery are each reported once', () => {
+  const stage = settledStage();
+  const { follower } = stage;
+  follower.disk.extraLatencyMs = 4_000;
+  stage.put('k', 1);
+  stage.pass(3_000);
+  assert.deepEqual(stage.only('unhealthy', follower), { reason: 'disk_stalled' });
+  follower.disk.extraLatencyMs = 0;
+  stage.pass(3_000);
+  assert.deepEqual(stage.only('healthy', follower), {});
+});
+
 test('an erasure without room on the disk is reported once', () => {
   const stage = settledStage();
   const { follower } = stage;
