@@ -477,7 +477,6 @@ describe('metrics of a simulated cluster', () => {
     [
       { name: 'lockstep_hash_checks_total', labels: { result: 'mismatch' } },
       { name: 'lockstep_alarms', labels: { alarm: 'corrupt' } },
-      { name: 'lockstep_unhealthy', labels: { reason: 'corrupt' } },
     ],
     'a member with corrupt memory',
     {
@@ -489,6 +488,18 @@ describe('metrics of a simulated cluster', () => {
       },
     },
   );
+
+  shows('lockstep_unhealthy', 'the corrupt member, and no other', async () => {
+    cluster.time.advance(500);
+    const corrupt = await MeasuredHost.open(cluster, other);
+    const pages = await Promise.all([corrupt.scrape(), follower.scrape()]).finally(() =>
+      corrupt.close(),
+    );
+    assert.deepEqual(
+      pages.map((page) => amountOf(page, 'lockstep_unhealthy', { reason: 'corrupt' })),
+      [1, 0],
+    );
+  });
 
   test('the corrupt member does not serve after its alarm was cleared', () => {
     const { member } = other;
