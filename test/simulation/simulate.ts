@@ -30,6 +30,8 @@ const recoveryMs = 15_000;
 /** Enough for every watcher to catch up. */
 const quietMs = 8_000;
 const settleMs = 3_000;
+/** Longer than the election timeout, but too short for a link to time out. */
+const briefPauseMs = 1_200;
 const settleStepMs = 20;
 const eventsMax = 2_000_000;
 
@@ -92,7 +94,21 @@ export function simulate(plan: SimPlan, listeners: SimListeners = {}): SimResult
   if (report.unknownWrites > 0) coverage.reach('unacknowledged write took effect');
   coverage.reach('operation checked against the order of writes', report.checked);
   coverage.reach('watch event checked against the order of writes', report.watchEvents);
+  events += pauseFollower(cluster, checks);
   return { seed, coverage, acknowledged: workload.writes, events };
+}
+
+/** A briefly paused follower must not campaign. The fault phase is rarely calm enough for that check to apply. */
+function pauseFollower(cluster: SimCluster, checks: Checks): number {
+  const { leader, running } = cluster;
+  const voters = leader?.member?.raft.membership.voters ?? [];
+  const follower = running.find((host) => host !== leader && voters.includes(host.memberId));
+  // Without a third voter, the leader would lose its quorum.
+  if (follower === undefined || voters.length < 3) return 0;
+  cluster.pause(follower);
+  const events = run(cluster, checks, briefPauseMs);
+  cluster.resume(follower);
+  return events + run(cluster, checks, settleStepMs);
 }
 
 /** Reads all keys from every member. */

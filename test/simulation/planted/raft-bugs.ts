@@ -255,6 +255,6 @@ export const raftBugs: readonly PlantedBug[] = [
       },
     ],
     effect: 'A resumed member runs all missed ticks at once, and so loses its leader.',
-    seeds: 200,
+    seeds: 20,
   },
 ];
