@@ -10,6 +10,7 @@ import { markFaults } from './fault-marks.ts';
 import type { SimPlan } from './plan.ts';
 import { runPlanted } from './planted/run-planted.ts';
 import { ruleOf } from './rule.ts';
+import { runMatrix } from './run-matrix.ts';
 import { runWorld } from './run-world.ts';
 import { swarm } from './seed-swarm.ts';
 import { shrink, triesMax } from './shrink.ts';
@@ -124,9 +125,9 @@ async function main(words: readonly string[]): Promise<number> {
     }
     if (command.type === 'swarm') return await runSwarm(command);
     if (command.type === 'world') return await runWorld(command);
-    if (command.type === 'availability')
-      return await (await import('./availability/run-matrix.ts')).runMatrix(command);
-    return await runPlanted(command);
+    if (command.type === 'planted') return await runPlanted(command);
+    const { matrix } = await import(`./${command.type}/matrix.ts`);
+    return await runMatrix(matrix, command);
   } catch (error) {
     if (!(error instanceof OptionError)) throw error;
     console.error(`${error.message}\n\n${usage}`);

@@ -20,6 +20,13 @@ export const worldNames = [
 
 export type WorldName = (typeof worldNames)[number];
 
+export interface MatrixCommand {
+  readonly type: 'availability' | 'overload';
+  readonly filters: readonly string[];
+  readonly first: number;
+  readonly seeds: number;
+}
+
 export type SimCommand =
   | { readonly type: 'replay'; readonly plan: SimPlan; readonly timeline: string | undefined }
   | {
@@ -37,12 +44,7 @@ export type SimCommand =
       readonly seeds: number;
       readonly minutes: number;
     }
-  | {
-      readonly type: 'availability';
-      readonly filters: readonly string[];
-      readonly first: number;
-      readonly seeds: number;
-    }
+  | MatrixCommand
   | { readonly type: 'planted'; readonly names: readonly string[]; readonly workers: number };
 
 export class OptionError extends Error {
@@ -53,6 +55,7 @@ export const usage = `npm run sim -- --seed N [--timeline FILE.html]      replay
 npm run sim -- --seeds COUNT | --minutes M [--from N]   run many seeds on all cores
 npm run sim -- --world ${worldNames.join('|')} --seeds COUNT | --minutes M [--from N]   run many seeds of locks, elections, fleets or gateways
 npm run sim -- --availability [WORD...] [--seeds COUNT] [--from N]   measure clients while a fault lasts, in cells whose names contain every word
+npm run sim -- --overload [WORD...] [--seeds COUNT] [--from N]       measure locks at three times their capacity, likewise
 npm run sim -- --planted [NAME...]                      plant bugs in the production code and check that they are detected
 with --seed, --seeds and --minutes also:
   --without ${faultKinds.map(wordOf).join(',')}
@@ -80,6 +83,7 @@ const options = {
   timeline: { type: 'string' },
   planted: { type: 'boolean' },
   availability: { type: 'boolean' },
+  overload: { type: 'boolean' },
   world: { type: 'string' },
   workers: { type: 'string' },
 } as const;
@@ -92,6 +96,7 @@ const allowedWith: Readonly<Record<SimCommand['type'], readonly Name[]>> = {
   world: ['world', 'seeds', 'minutes', 'from'],
   planted: ['planted', 'workers'],
   availability: ['availability', 'seeds', 'from'],
+  overload: ['overload', 'seeds', 'from'],
 };
 
 /**
@@ -105,7 +110,8 @@ export function parseSimOptions(words: readonly string[]): SimCommand {
     if (!allowedWith[type].includes(name)) throw new OptionError(misplaced(name, type));
   }
   const [stray] = positionals;
-  if (type !== 'planted' && type !== 'availability' && stray !== undefined) {
+  const isMatrix = type === 'availability' || type === 'overload';
+  if (type !== 'planted' && !isMatrix && stray !== undefined) {
     throw new OptionError(`unexpected argument "${stray}"; options begin with --`);
   }
   const number = (name: Name, least: number, most: number, otherwise: number): number => {
@@ -132,7 +138,7 @@ export function parseSimOptions(words: readonly string[]): SimCommand {
     seeds: number('seeds', 1, unbounded, byTime ? unbounded : seedsWithoutWords),
     minutes: number('minutes', 1, 100_000, 100_000),
   };
-  if (type === 'availability')
+  if (isMatrix)
     return {
       type,
       filters: positionals,
@@ -146,6 +152,7 @@ export function parseSimOptions(words: readonly string[]): SimCommand {
 function typeOf(values: Readonly<Partial<Record<Name, string | boolean>>>): SimCommand['type'] {
   if (values.planted === true) return 'planted';
   if (values.availability === true) return 'availability';
+  if (values.overload === true) return 'overload';
   if (values.world !== undefined) return 'world';
   return values.seed === undefined ? 'swarm' : 'replay';
 }
@@ -181,6 +188,7 @@ const selectors: Readonly<Record<SimCommand['type'], string>> = {
   world: '--world',
   planted: '--planted',
   availability: '--availability',
+  overload: '--overload',
 };
 
 function misplaced(name: Name, type: SimCommand['type']): string {

@@ -1,5 +1,6 @@
 /** The availability matrix: every lasting fault of one member, seen by every kind of client over every route. */
 import { present } from '../../support/versions.ts';
+import type { Matrix } from '../run-matrix.ts';
 import { type Fault, type FaultName, faults } from './faults.ts';
 import { browserLibraries, type Libraries } from './libraries.ts';
 import { isReady } from './proxy.ts';
@@ -79,4 +80,20 @@ async function judgeMembers({ world, first }: Stage, { sparesVictim }: Fault): P
     if (isSick && world.leader === member) violations.push(`${member.name} is still the leader`);
   }
   return violations;
+}
+
+export const matrix: Matrix<Cell, CellResult> = {
+  cells,
+  nameOf,
+  runCell,
+  placeOf: (cell) => [`${cell.platform}: ${cell.fault}, ${cell.role}`, cell.route],
+  summaryOf,
+  legend: 'Longest interruption in seconds. L: a lock was lost. E: a call failed.',
+};
+
+function summaryOf(results: readonly CellResult[]): string {
+  const seconds = Math.max(...results.map(({ longestMs }) => longestMs)) / 1_000;
+  const lost = results.some(({ locksLost }) => locksLost > 0) ? ' L' : '';
+  const errors = results.some(({ failedCalls }) => failedCalls > 0) ? ' E' : '';
+  return `${seconds.toFixed(1)}${lost}${errors}`;
 }
