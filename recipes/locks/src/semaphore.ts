@@ -8,12 +8,11 @@ import {
 } from '@lockstep/client';
 import {
   checkedOptions,
-  invalid,
   type OptionRules,
   optionRule as rule,
   type TurnRule,
 } from '@lockstep/client/internal';
-import { entryGone, LimitMismatchError, NoLimitError } from './errors.ts';
+import { entryGone, NoLimitError } from './errors.ts';
 import {
   holderOf,
   type LockHolder,
@@ -31,6 +30,16 @@ import { countQueue } from './queue-count.ts';
 import type { QueueEntry } from './queue-entry.ts';
 import { traceWait } from './queue-entry.ts';
 import { waitsBehind } from './queue-rules.ts';
+import {
+  checkDeclared,
+  checkWeight,
+  declareLimit,
+  limitIn,
+  limitKey,
+  limitRules,
+  resize,
+  type StoredLimit,
+} from './semaphore-limit.ts';
 import { staleEntriesOf } from './stale-entry.ts';
 import { noDeadline } from './wait-deadline.ts';
 
@@ -77,9 +86,7 @@ export interface SemaphoreState {
 }
 
 const kind = 'semaphore';
-const earlierLimitsMax = 20;
 const weightRules = { weight: rule.wholeFrom(1) };
-const limitRules = { limit: rule.wholeFrom(0) };
 const optionRules: OptionRules<SemaphoreOptions> = {
   ...lockRules,
   ...limitRules,
@@ -298,87 +305,4 @@ function weightOf(kvs: readonly KeyValue[]): number {
     const { weight } = objectIn(kv);
     return sum + (typeof weight === 'number' ? weight : 1);
   }, 0);
-}
-
-/** @throws InvalidError if the permit would block the queue for ever. A limit of 0 is temporary. */
-function checkWeight(name: string, weight: number, limit: number): void {
-  if (limit === 0 || weight <= limit) return;
-  throw invalid(
-    `a permit of weight ${weight} can never be granted: the semaphore ${JSON.stringify(name)} has a limit of ${limit}`,
-  );
-}
-
-/** The limit is the total weight of the permits that can be held at the same time. */
-interface StoredLimit {
-  /** The current limit. 0 pauses the semaphore. */
-  readonly limit: number;
-  /** The limit that programs declare. `resize` does not change it, so that programs need not be changed after a resize. */
-  readonly declared: number;
-  /** The limits that were set by `resize` and replaced. Programs may still declare them. */
-  readonly earlier: readonly number[];
-  readonly modRevision: number;
-}
-
-function limitKey(name: string): string {
-  return `${name}/limit`;
-}
-
-/** @throws InvalidError if the value is not a limit. */
-function limitIn(kv: KeyValue): StoredLimit {
-  const { limit, declared = limit, earlier } = objectIn(kv);
-  if (isLimit(limit) && isLimit(declared)) {
-    return { limit, declared, earlier: limitsIn(earlier), modRevision: kv.modRevision };
-  }
-  throw invalid(
-    `the key ${kv.key} does not contain a valid limit; resize the semaphore to repair it`,
-  );
-}
-
-function limitsIn(list: unknown): readonly number[] {
-  return Array.isArray(list) ? list.filter(isLimit) : [];
-}
-
-function isLimit(limit: unknown): limit is number {
-  return Number.isSafeInteger(limit) && (limit as number) >= 0;
-}
-
-/** @throws LimitMismatchError if the declared limit is none that the semaphore has had. */
-function checkDeclared(name: string, declared: number, stored: StoredLimit): void {
-  if ([stored.declared, stored.limit, ...stored.earlier].includes(declared)) return;
-  throw new LimitMismatchError(name, { declared, stored });
-}
-
-/** Creates the semaphore if it does not exist. */
-async function declareLimit(
-  client: Client,
-  name: string,
-  declared: number,
-  call: CallOptions,
-): Promise<void> {
-  await client
-    .txn()
-    .if(compare.missing(limitKey(name)))
-    .do(op.put(limitKey(name), encode(declared, declared)))
-    .commit(call);
-}
-
-async function resize(
-  client: Client,
-  name: string,
-  limit: number,
-  call: CallOptions = {},
-): Promise<void> {
-  checkedOptions('resize()', { limit }, { limit: rule.required(limitRules.limit) });
-  const resized = (current: KeyValue | undefined): string => {
-    const old = current && objectIn(current);
-    const declared = isLimit(old?.declared) ? old.declared : limit;
-    const had = limitsIn([old?.earlier, old?.limit].flat());
-    const earlier = had.filter((one) => one !== limit && one !== declared);
-    return encode(limit, declared, earlier.slice(-earlierLimitsMax));
-  };
-  await client.modify(limitKey(name), resized, call);
-}
-
-function encode(limit: number, declared: number, earlier: readonly number[] = []): string {
-  return JSON.stringify({ limit, declared, ...(earlier.length > 0 && { earlier }) });
 }
