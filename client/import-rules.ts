@@ -33,6 +33,7 @@ export const modules: readonly ModuleRule[] = [
   {
     name: 'client: Node alone',
     files: [
+      'client/src/connection/background-node.ts',
       'client/src/connection/debug-log-node.ts',
       'client/src/connection/deno-node.ts',
       'client/src/connection/error-copies-node.ts',
@@ -55,6 +56,7 @@ export const modules: readonly ModuleRule[] = [
     modules: ['base', 'protocol', 'client', 'guardian'],
     libraries: ['ws'],
     node: [
+      'async_hooks',
       'buffer',
       'crypto',
       'diagnostics_channel',

@@ -1,3 +1,4 @@
+import { inBackground } from '#platform';
 import type { CallOptions } from './calls/call.ts';
 import { startTimeout } from './calls/timeout.ts';
 import type { Client } from './client.ts';
@@ -467,10 +468,11 @@ export function startCache<Shaped>(
       cancel();
       resolve(cache);
     };
-    const following = cache.follow(() => {
+    const synced = (): void => {
       if (phase === 'reading') phase = 'read';
       resolveIfOpen();
-    });
+    };
+    const following = inBackground(() => cache.follow(synced));
     // If the watch has already ended, `waitFor` rejects with the reason.
     following.then(() => cache.waitFor(Number.MAX_SAFE_INTEGER)).catch(giveUp);
   });

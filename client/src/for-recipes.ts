@@ -36,6 +36,12 @@ export const lockChannel: TraceChannel = platform.lockChannel;
 /** The tracing channel `lockstep.wait`, for the outcome and duration of each of these waits. */
 export const waitChannels: TracingChannels = platform.waitChannels;
 
+/**
+ * Calls `work` synchronously, outside the caller's async context. Use it to start anything that is
+ * shared or outlives the call, which would otherwise be logged and traced as part of one request.
+ */
+export const inBackground: <Result>(work: () => Result) => Result = platform.inBackground;
+
 /** Returns the host and the id of this process, for people who look at its locks. */
 export function processName(): string {
   return platform.processName();

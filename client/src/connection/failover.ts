@@ -1,4 +1,5 @@
 import type { HeartbeatParams } from '@lockstep/client/protocol';
+import { inBackground } from '#platform';
 import { backoffMs } from '../base/time-spans.ts';
 import type { Clock } from '../clock.ts';
 import type { Channel, ChannelOptions } from './channel.ts';
@@ -124,8 +125,9 @@ export class Failover {
   #start(reason: string, done?: (hasLeft: boolean) => void, rank: number = ranks.healthy): void {
     if (this.#search === undefined) {
       if (this.#candidates().length === 0 || !this.#searches.take()) return done?.(false);
-      this.#search = { rank, reason, waiting: [] };
-      void this.#run(this.#search);
+      const search: Search = { rank, reason, waiting: [] };
+      this.#search = search;
+      void inBackground(() => this.#run(search));
     }
     this.#search.rank = Math.min(this.#search.rank, rank);
     if (done !== undefined) this.#search.waiting.push(done);

@@ -17,11 +17,16 @@ function unchecked<Options>(options: Options): Options {
 }
 
 export {
+  unchecked as backgroundClock,
   unchecked as checkedClientOptions,
   unchecked as checkedCloseOptions,
   unchecked as checkedReadyOptions,
   unchecked as checkedWatchOptions,
 };
+
+export function inBackground<Result>(work: () => Result): Result {
+  return work();
+}
 
 export function processName(): string {
   return globalThis.location?.host ? `a page on ${globalThis.location.host}` : 'a worker';

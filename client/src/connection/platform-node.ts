@@ -11,6 +11,7 @@ import type { HttpGet } from './transport.ts';
 
 export * from '../client-options-node.ts';
 export { withVariables } from '../variables-node.ts';
+export * from './background-node.ts';
 export { checkDomain, lookUpDomain } from './srv-node.ts';
 export * from './trace-node.ts';
 

@@ -1,3 +1,4 @@
+import { AsyncResource } from 'node:async_hooks';
 import { channel } from 'node:diagnostics_channel';
 import {
   hasSubscribers,
@@ -27,24 +28,31 @@ export const watchChannel = channel('lockstep.watch');
 export const sessionChannel = channel('lockstep.session');
 export const lockChannel = channel('lockstep.lock');
 
-export function traceCall(method: string): TracedCall | undefined {
+interface CallTrace {
+  readonly traced: TracedCall;
+  /** The caller's async context, since the response arrives in the background. */
+  readonly caller: AsyncResource;
+}
+
+export function traceCall(method: string): CallTrace | undefined {
   if (!hasSubscribers(callChannels)) return undefined;
   const traced: TracedCall = { method, endpoint: undefined, retries: 0 };
   traceBegin(callChannels, traced, () => {});
-  return traced;
+  return { traced, caller: new AsyncResource('LockstepCall') };
 }
 
 export function traceEnd(
-  traced: TracedCall | undefined,
+  trace: CallTrace | undefined,
   call: { readonly attempts: number },
   link: { readonly endpoint: string | undefined },
   error?: unknown,
 ): void {
-  if (traced === undefined) return;
+  if (trace === undefined) return;
+  const { traced, caller } = trace;
   traced.retries = call.attempts;
   traced.endpoint = link.endpoint;
   if (error !== undefined) traced.error = error;
-  traceSettled(callChannels, traced);
+  caller.runInAsyncScope(() => traceSettled(callChannels, traced));
 }
 
 /** Node's own `tracingChannel` is missing in old versions. */

@@ -1,9 +1,11 @@
 import type { HeartbeatParams, KeySelector, TurnNotice } from '@lockstep/client/protocol';
 import {
+  backgroundClock,
   checkDomain,
   checkedWatchOptions,
   connectionChannel,
   connections,
+  inBackground,
   reportIgnoredLogin,
 } from '#platform';
 import { isObject } from '../base/is-object.ts';
@@ -64,10 +66,11 @@ export class Wire {
 
   /** @throws InvalidError if an endpoint is not a valid address. */
   constructor(options: ClientOptions) {
-    const { endpoints = '127.0.0.1:2379', clock = systemClock } = options;
+    const { endpoints = '127.0.0.1:2379' } = options;
     const settings = connectionSettings(options.connection);
     this.options = options;
-    this.clock = clock;
+    this.clock = options.clock ?? systemClock;
+    const clock = backgroundClock(this.clock);
     const machine = new ConnectionMachine(checkedEndpoints(endpoints, options.tls), settings);
     this.#machine = machine;
     const { auth, tls } = options;
@@ -107,7 +110,7 @@ export class Wire {
       start: () => this.start(),
       send: (frames) => link.send(frames),
       failover: link.failover,
-      drop: (reason) => link.drop(reason),
+      drop: (reason) => inBackground(() => link.drop(reason)),
       greeting: () => this.greeting,
       failures: () => machine.failures(),
     };
@@ -152,8 +155,11 @@ export class Wire {
   }
 
   start(): void {
-    if (this.statuses.now.state === 'idle') this.#setStatus('connecting');
-    this.#link.start();
+    if (this.statuses.now.state !== 'idle') return;
+    inBackground(() => {
+      this.#setStatus('connecting');
+      this.#link.start();
+    });
   }
 
   /** Reports a timeout, which may move the client. Sessions from other versions of this package rely on the name. */

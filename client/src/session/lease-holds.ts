@@ -1,5 +1,5 @@
 import type { LeaseId } from '@lockstep/client/protocol';
-import { platform } from '#platform';
+import { inBackground, platform } from '#platform';
 import { messageOf } from '../base/message-of.ts';
 import type { Client } from '../client.ts';
 import { systemClock } from '../clock.ts';
@@ -84,7 +84,8 @@ export class LeaseHolds {
   /** See {@link HoldMessage} for `entry`, and {@link LeaseHold.limit} for `limitMs`. */
   async hold(entry: HeldEntry | undefined, limitMs = Infinity): Promise<LeaseHold> {
     const id = ++this.#lastId;
-    if (this.#state.kind === 'none') this.#state = { kind: 'opening', opened: this.#open() };
+    if (this.#state.kind === 'none')
+      this.#state = { kind: 'opening', opened: inBackground(() => this.#open()) };
     if (this.#state.kind === 'opening') await this.#state.opened;
     this.#sayAlive();
     // With `worker`, a program that hangs keeps everything.
@@ -189,7 +190,7 @@ export class LeaseHolds {
       wire,
       { leaseId, ttlMs, handoverDelayMs },
       {
-        report: (report) => this.#receive(report),
+        report: (report) => inBackground(() => this.#receive(report)),
         broken: (reason) => {
           warnOfNoThread(reason);
           if (this.#state.kind === 'open') this.#use(this.#channelInThisThread());
@@ -204,7 +205,7 @@ export class LeaseHolds {
     const client = simulated?.() ?? this.#client;
     const renewer = new LeaseRenewer(client, this.#options, (report) => this.#receive(report));
     return {
-      send: (message) => renewer.handle(message),
+      send: (message) => inBackground(() => renewer.handle(message)),
       poll: () => {},
       close: () => renewer.stop(),
     };

@@ -1,5 +1,5 @@
 import type { LeaseId } from '@lockstep/client/protocol';
-import { platform, sessionChannel } from '#platform';
+import { inBackground, platform, sessionChannel } from '#platform';
 import type { Client } from '../client.ts';
 import { type Clock, systemClock } from '../clock.ts';
 import { addSession, tasksOf } from '../connection/life-cycle.ts';
@@ -231,7 +231,7 @@ export class Session implements AsyncDisposable {
         );
       }
       if (options.releaseOnDeath)
-        guard = await guardOf(client, { leaseId, ttlMs, handoverDelayMs });
+        guard = await inBackground(() => guardOf(client, { leaseId, ttlMs, handoverDelayMs }));
       // The grant may have waited for a connection, which must not use up a short lease.
       if (clock.now() - sent.now > ttlMs / 4) {
         sent = momentOf(clock);
@@ -244,7 +244,7 @@ export class Session implements AsyncDisposable {
       const holds = new LeaseHolds(client, { ...lease, handoverDelayMs, keepAlive });
       if (keepAlive === 'worker') await holds.holdForSession();
       const parts = { ...lease, client, marginMs, clock, holds };
-      const session = new Session({ ...parts, revoke, ended, options });
+      const session = inBackground(() => new Session({ ...parts, revoke, ended, options }));
       session.assertValid();
       if (guard !== undefined) session.lost.addEventListener('abort', guard.abandoned);
       if (sessionChannel.hasSubscribers) sessionChannel.publish({ change: 'granted', leaseId });
@@ -393,7 +393,7 @@ export class Session implements AsyncDisposable {
 
   /** @internal Ends the session, and lets its lease expire. */
   giveUp(cause: Error): void {
-    this.#end(new LeaseLostError(`the session was lost: ${cause.message}`, cause), 'lost');
+    this.#onLost(cause.message, cause);
   }
 
   /**
@@ -405,9 +405,10 @@ export class Session implements AsyncDisposable {
     this.#onLost('the store was restored, was rolled back, or lost its data');
   }
 
-  #onLost(why: string): void {
-    const cause = this.#keepAlive.lastFailure;
-    this.#end(new LeaseLostError(`the session was lost: ${why}`, cause), 'lost');
+  #onLost(why: string, cause: unknown = this.#keepAlive.lastFailure): void {
+    const reason = new LeaseLostError(`the session was lost: ${why}`, cause);
+    // Any request may be the first to notice the loss.
+    inBackground(() => this.#end(reason, 'lost'));
   }
 
   #end(reason: LeaseLostError | ClosedError, change: 'lost' | 'closed'): void {

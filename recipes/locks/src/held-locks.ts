@@ -3,6 +3,7 @@ import {
   follow,
   hasDrainTime,
   holdInClose,
+  inBackground,
   type KeySource,
   messageOf,
   TransientMap,
@@ -103,7 +104,9 @@ export class HeldLocks {
       return;
     }
     if (client.closing.aborted) this.#keepOpen(lock);
-    this.#cancelTimer ??= client.clock.after(watchAfterMs, () => this.#watchNew());
+    this.#cancelTimer ??= inBackground(() =>
+      client.clock.after(watchAfterMs, () => this.#watchNew()),
+    );
     this.#unwatched.set(lock, lock);
   }
 
@@ -180,7 +183,8 @@ export class HeldLocks {
       known.leave = () => {
         left.delete(lock);
         // Later, because the next holder waits for the release.
-        if (left.size === 0) this.#session.client.clock.after(0, () => stop.abort());
+        if (left.size === 0)
+          inBackground(() => this.#session.client.clock.after(0, () => stop.abort()));
       };
     }
     const byKey = new Map(group.flatMap((lock) => lock.keys.map((key) => [key, lock])));

@@ -126,6 +126,15 @@ test('the thread of jobs', async (t) => {
     },
   );
 
+  await t.test('starts outside the async context that the task keeps', async () => {
+    const { stdout } = await node(`
+      const request = new (await import('node:async_hooks')).AsyncLocalStorage();
+      process.on('worker', () => console.log('thread', request.getStore()));
+      const task = () => console.log('task', request.getStore());
+      await request.run('first', () => runOnce('context', {}, task));`);
+    assert.equal(stdout, 'thread undefined\ntask first\n');
+  });
+
   await t.test('is missing in a bundle, which gets one warning and still runs jobs', async (t) => {
     const folder = mkdtempSync(join(tmpdir(), 'lockstep-bundle-'));
     t.after(() => rmSync(folder, { recursive: true }));
