@@ -1,5 +1,11 @@
 /** Acquires a lock: gets a session, enters the queues, waits if that is necessary, and holds the entries. */
-import { type CallOptions, type Client, LeaseLostError, type Session } from '@lockstep/client';
+import {
+  type CallOptions,
+  type Client,
+  type Compare,
+  LeaseLostError,
+  type Session,
+} from '@lockstep/client';
 import { admit } from './admission.ts';
 import { closedErrorHere, isOutage } from './errors.ts';
 import type { Ownership } from './lock.ts';
@@ -66,10 +72,8 @@ export async function tryLock<Held>(request: LockRequest<Held>): Promise<Held | 
       const { signal } = deadline;
       const session = await deadline.currentSession(source);
       await removeAllStale(session, claims, { signal });
-      const found = await takeIfFree(session, claims, { signal });
-      // Any new key below the name is a change, so another attempt of the same kind might never succeed.
-      const entries = found === 'changed' ? await takeIfNext(session, claims, signal) : found;
-      if (entries === 'taken') return undefined;
+      const entries = await takeIfFree(session, claims, signal);
+      if (entries === undefined) return undefined;
       if (deadline.isTooLate) return await refuse(entries, deadline);
       return request.hold(ownershipOf(session, claims, entries));
     } catch (error) {
@@ -98,11 +102,12 @@ async function takeInTurn(
   if (claims.some(({ stale }) => stale !== undefined)) await removeAllStale(session, claims, call);
   // A semaphore has an additional condition, its limit. Checking it first saves two round trips.
   const hasLimit = claims.some(({ admit }) => admit !== undefined);
-  const found = hasLimit ? await takeIfFree(session, claims, call) : 'taken';
-  if (found !== 'taken' && found !== 'changed') return found;
-  const entries = await QueueEntry.take(session, claims, call);
-  if (hasLimit || entries.some(({ hasTurn }) => !hasTurn)) {
-    const wasFree = found === 'changed';
+  const conditions = hasLimit ? await conditionsOf(claims, call, true) : undefined;
+  const entries = await (hasLimit
+    ? QueueEntry.takeOrQueue(session, claims, conditions, call)
+    : QueueEntry.take(session, claims, call));
+  if (entries.some(({ hasTurn }) => !hasTurn)) {
+    const wasFree = conditions !== undefined;
     await waitInQueues({ client, claims, entries, deadline, onQueued, wasFree });
   }
   return entries;
@@ -118,31 +123,33 @@ async function removeAllStale(
   }
 }
 
+/** Returns the conditions for taking all the locks without waiting, or undefined if one is taken. */
+async function conditionsOf(
+  claims: readonly LockSpec[],
+  call: CallOptions,
+  willWait: boolean,
+): Promise<readonly Compare[] | undefined> {
+  const conditions = await Promise.all(claims.map((claim) => claim.free(call, willWait)));
+  return conditions.includes(undefined) ? undefined : conditions.flatMap((each) => each ?? []);
+}
+
 async function takeIfFree(
   session: Session,
   claims: readonly LockSpec[],
-  call: CallOptions,
-): Promise<readonly QueueEntry[] | 'taken' | 'changed'> {
-  const conditions = await Promise.all(claims.map((claim) => claim.free(call)));
-  if (conditions.includes(undefined)) return 'taken';
-  const all = conditions.flatMap((each) => each ?? []);
-  return (await QueueEntry.takeIf(session, claims, all, call)) ?? 'changed';
-}
-
-/** Enters the queues, and leaves them again if it would have to wait. */
-async function takeIfNext(
-  session: Session,
-  claims: readonly LockSpec[],
   signal: AbortSignal,
-): Promise<readonly QueueEntry[] | 'taken'> {
-  const entries = await QueueEntry.take(session, claims, { signal });
+): Promise<readonly QueueEntry[] | undefined> {
+  const conditions = await conditionsOf(claims, { signal }, false);
+  if (conditions === undefined) return undefined;
+  // Any new key below the name fails the conditions, so a retry might never succeed. The queue decides instead.
+  const entries = await QueueEntry.takeOrQueue(session, claims, conditions, { signal });
+  if (entries.every(({ hasTurn }) => hasTurn)) return entries;
   try {
     const turns = entries.map(
       (entry, at) => claims[at]?.tryAdmit?.(entry, signal) ?? entry.isNext(signal),
     );
     if (!(await Promise.all(turns)).includes(false)) return entries;
     await leave(entries);
-    return 'taken';
+    return undefined;
   } catch (error) {
     abandon(entries);
     throw error;

@@ -1,5 +1,5 @@
 import type { CallOptions, Compare } from '@lockstep/client';
-import type { QueueEntry } from './queue-entry.ts';
+import type { QueueEntry, TurnOptions } from './queue-entry.ts';
 import type { QueueRules } from './queue-rules.ts';
 import type { StaleEntries } from './stale-entry.ts';
 
@@ -12,11 +12,12 @@ export interface LockSpec extends QueueRules {
   readonly stale?: StaleEntries | undefined;
   /**
    * Returns the conditions for acquiring the lock without waiting; undefined if it is not free.
+   * @param willWait true if the caller then joins the queue, so that undefined is always safe.
    * @throws InvalidError if the lock can never be acquired with these options.
    */
-  free(call: CallOptions): Promise<readonly Compare[] | undefined>;
-  /** Waits until the lock can admit the entry at the head of the queue. Calls `queued` if it has to wait. */
-  admit?(entry: QueueEntry, signal: AbortSignal, queued: () => void): Promise<void>;
+  free(call: CallOptions, willWait?: boolean): Promise<readonly Compare[] | undefined>;
+  /** Waits until the entry holds the lock. By default, that is when no older key blocks it. */
+  admit?(entry: QueueEntry, options: TurnOptions): Promise<void>;
   /** Admits the entry if that needs no wait. By default, a lock admits an entry that no older key blocks. */
   tryAdmit?(entry: QueueEntry, signal: AbortSignal): Promise<boolean>;
   /**

@@ -179,6 +179,33 @@ export class QueueEntry {
   }
 
   /**
+   * Adds entries that have their turn if the conditions are true. Otherwise, and without conditions, they have to wait.
+   */
+  static takeOrQueue(
+    session: Session,
+    queues: readonly QueueRules[],
+    conditions: readonly Compare[] | undefined,
+    call: CallOptions,
+  ): Promise<readonly QueueEntry[]> {
+    return withNewIds(session, queues, async (ids) => {
+      const held = queues.map((rules) => rules.value(true));
+      const waiting = queues.map((rules) => rules.value(false));
+      const join = putsOf(session, queues, ids, waiting);
+      const request =
+        conditions === undefined
+          ? { success: join }
+          : { compare: conditions, success: putsOf(session, queues, ids, held), failure: join };
+      const { succeeded, header } = await session.client.txn(request, call);
+      const hasTurn = conditions !== undefined && succeeded;
+      return queues.map((rules, at) => {
+        const [id = '', value = ''] = [ids[at], (hasTurn ? held : waiting)[at]];
+        const made = { session, rules, id, token: header.revision, value };
+        return new QueueEntry(made, hasTurn ? atTheHead : undefined);
+      });
+    });
+  }
+
+  /**
    * Resolves when no older key blocks this entry.
    * @throws LockLostError if this entry was deleted; the signal's reason.
    */

@@ -2,7 +2,7 @@
 
 import { untilTurnOrDeadlock, type Wait } from './deadlock.ts';
 import type { LockSpec } from './lock-spec.ts';
-import { abandon, type QueueEntry } from './queue-entry.ts';
+import { abandon, type QueueEntry, type TurnOptions } from './queue-entry.ts';
 
 interface QueueWait extends Wait {
   readonly onQueued: ((position: number) => void) | undefined;
@@ -15,7 +15,7 @@ export async function waitInQueues(wait: QueueWait): Promise<void> {
   const { claims, entries, deadline, onQueued, wasFree } = wait;
   const { signal } = deadline;
   try {
-    // Permits that are requested at the same time need not wait for each other.
+    // There is probably still room, and counting the queue is cheaper than watching it.
     if (wasFree && (await admitsOnly(claims, entries, signal))) return;
     deadline.queued();
     await untilTurnOrDeadlock(waitForTurns(claims, entries, { signal, onQueued }), wait);
@@ -39,12 +39,8 @@ async function admitsOnly(
 function waitForTurns(
   claims: readonly LockSpec[],
   entries: readonly QueueEntry[],
-  waiting: {
-    readonly signal: AbortSignal;
-    readonly onQueued: ((position: number) => void) | undefined;
-  },
+  { signal, onQueued }: TurnOptions,
 ): Promise<unknown> {
-  const { signal, onQueued } = waiting;
   const positions = entries.map(() => 0);
   const report = (at: number, position: number): void => {
     const reported = Math.max(...positions);
@@ -54,14 +50,8 @@ function waitForTurns(
   };
   return Promise.all(
     entries.map(async (entry, at) => {
-      const admit = claims[at]?.admit;
-      // The first entry in the queue of a semaphore may have to wait for the limit, and then has position 1.
-      const head = admit === undefined ? 0 : 1;
-      await entry.waitForTurn({
-        signal,
-        onQueued: onQueued && ((before) => report(at, before + head)),
-      });
-      if (admit !== undefined) await admit(entry, signal, () => report(at, head));
+      const options: TurnOptions = { signal, onQueued: onQueued && ((place) => report(at, place)) };
+      await (claims[at]?.admit?.(entry, options) ?? entry.waitForTurn(options));
       positions[at] = 0;
     }),
   );

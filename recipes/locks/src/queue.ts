@@ -34,7 +34,7 @@ export interface Queues {
 }
 
 /** More keys are read with a scan. */
-const newestMax = 64;
+export const newestMax = 64;
 
 /** Reads queues at one revision, with a few calls, whatever else is stored below their prefixes. */
 export async function readQueues(

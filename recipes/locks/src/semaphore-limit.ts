@@ -1,15 +1,19 @@
 /** The stored limit of a semaphore. */
 import { type CallOptions, type Client, compare, type KeyValue, op } from '@lockstep/client';
 import { checkedOptions, invalid, optionRule as rule } from '@lockstep/client/internal';
-import { LimitMismatchError } from './errors.ts';
 import { objectIn } from './holder.ts';
 
 const earlierLimitsMax = 20;
 export const limitRules = { limit: rule.wholeFrom(0) };
 
-/** @throws InvalidError if the permit would block the queue for ever. A limit of 0 is temporary. */
+/** Returns false if the permit would block the queue forever. A limit of 0 is temporary. */
+export function allowsWeight(limit: number, weight: number): boolean {
+  return limit === 0 || weight <= limit;
+}
+
+/** @throws InvalidError unless the limit {@link allowsWeight}. */
 export function checkWeight(name: string, weight: number, limit: number): void {
-  if (limit === 0 || weight <= limit) return;
+  if (allowsWeight(limit, weight)) return;
   throw invalid(
     `a permit of weight ${weight} can never be granted: the semaphore ${JSON.stringify(name)} has a limit of ${limit}`,
   );
@@ -30,12 +34,17 @@ export function limitKey(name: string): string {
   return `${name}/limit`;
 }
 
+export function validLimitIn(kv: KeyValue | undefined): StoredLimit | undefined {
+  if (kv === undefined) return undefined;
+  const { limit, declared = limit, earlier } = objectIn(kv);
+  if (!isLimit(limit) || !isLimit(declared)) return undefined;
+  return { limit, declared, earlier: limitsIn(earlier), modRevision: kv.modRevision };
+}
+
 /** @throws InvalidError if the value is not a limit. */
 export function limitIn(kv: KeyValue): StoredLimit {
-  const { limit, declared = limit, earlier } = objectIn(kv);
-  if (isLimit(limit) && isLimit(declared)) {
-    return { limit, declared, earlier: limitsIn(earlier), modRevision: kv.modRevision };
-  }
+  const stored = validLimitIn(kv);
+  if (stored !== undefined) return stored;
   throw invalid(
     `the key ${kv.key} does not contain a valid limit; resize the semaphore to repair it`,
   );
@@ -47,12 +56,6 @@ function limitsIn(list: unknown): readonly number[] {
 
 function isLimit(limit: unknown): limit is number {
   return Number.isSafeInteger(limit) && (limit as number) >= 0;
-}
-
-/** @throws LimitMismatchError if the declared limit is none that the semaphore has had. */
-export function checkDeclared(name: string, declared: number, stored: StoredLimit): void {
-  if ([stored.declared, stored.limit, ...stored.earlier].includes(declared)) return;
-  throw new LimitMismatchError(name, { declared, stored });
 }
 
 /** Creates the semaphore if it does not exist. */

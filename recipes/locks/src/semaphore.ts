@@ -12,26 +12,21 @@ import {
   optionRule as rule,
   type TurnRule,
 } from '@lockstep/client/internal';
-import { entryGone, NoLimitError } from './errors.ts';
-import {
-  holderOf,
-  type LockHolder,
-  type LockOptions,
-  lockRules,
-  objectIn,
-  record,
-} from './holder.ts';
+import { entryGone, LimitMismatchError, NoLimitError } from './errors.ts';
+import { holderOf, type LockHolder, type LockOptions, lockRules, record } from './holder.ts';
 import { Lock, type Ownership } from './lock.ts';
 import { type LockSpec, lockSpecsOf } from './lock-spec.ts';
 import { Lockable, type TryOptions } from './lockable.ts';
 import { checkedName, isQueueEntry } from './name.ts';
-import { firstFound, noKeysAfter, readQueues } from './queue.ts';
+import { permitIn } from './permit-queue.ts';
+import { waitUntilFits } from './permit-wait.ts';
+import { PermitWatch } from './permit-watch.ts';
+import { noKeysAfter, readQueues } from './queue.ts';
 import { countQueue } from './queue-count.ts';
-import type { QueueEntry } from './queue-entry.ts';
-import { traceWait } from './queue-entry.ts';
+import type { QueueEntry, TurnOptions } from './queue-entry.ts';
 import { waitsBehind } from './queue-rules.ts';
 import {
-  checkDeclared,
+  allowsWeight,
   checkWeight,
   declareLimit,
   limitIn,
@@ -131,7 +126,8 @@ export class Semaphore extends Lockable<Lock, WeightOption> {
         ...waitsBehind(turnRule(permits)),
         value: (held) =>
           JSON.stringify({ ...record(this.#options, this.session.client), weight, held }),
-        free: async (call) => {
+        free: async (call, willWait) => {
+          if (willWait && this.#canJoinWaiters(weight)) return undefined;
           const [stored, all] = await Promise.all([
             this.#limitFor(weight, call),
             countQueue(this.session.client, turnRule(permits), undefined, call),
@@ -141,15 +137,8 @@ export class Semaphore extends Lockable<Lock, WeightOption> {
           const sameLimit = compare.modRevision(limitKey(this.name), '=', stored.modRevision);
           return [sameLimit, noKeysAfter(permits, all.revision)];
         },
-        admit: async (entry, signal, queued) => {
-          for (;;) {
-            const fullAt = await this.#admit(entry, weight, signal);
-            if (fullAt === undefined) return;
-            queued();
-            await this.#untilChange(permits, fullAt, signal);
-          }
-        },
-        tryAdmit: async (entry, signal) => (await this.#admit(entry, weight, signal)) === undefined,
+        admit: (entry, waiting) => this.#admit(entry, weight, waiting),
+        tryAdmit: (entry, signal) => this.#tryAdmit(entry, weight, signal),
         // Other holders may return their permits first.
         needs: async (_entry, others, call) => {
           const also = [limitKey(this.name), ...others.filter((key) => key.startsWith(permits))];
@@ -187,16 +176,27 @@ export class Semaphore extends Lockable<Lock, WeightOption> {
     return inspectSemaphore(this.session.client, this.name);
   }
 
+  /** Returns whether a request can skip its reads, because this client is already watching the queue. */
+  #canJoinWaiters(weight: number): boolean {
+    const stored = PermitWatch.find(this.session.client, this.name)?.limit;
+    return stored !== undefined && this.#accepts(stored) && allowsWeight(stored.limit, weight);
+  }
+
+  #accepts(stored: StoredLimit): boolean {
+    const { limit, onMismatch } = this.#options;
+    if (limit === undefined || onMismatch === 'adopt') return true;
+    return [stored.declared, stored.limit, ...stored.earlier].includes(limit);
+  }
+
   /** Reads the stored limit. Creates the semaphore if it does not exist and a limit is declared. */
   async #limitFor(weight: number, call: CallOptions): Promise<StoredLimit> {
-    const { limit: declared, onMismatch = 'error' } = this.#options;
+    const { limit: declared } = this.#options;
     for (;;) {
       const kv = await this.session.client.get(limitKey(this.name), call);
       if (kv !== undefined) {
         const stored = limitIn(kv);
-        if (declared !== undefined && onMismatch === 'error') {
-          checkDeclared(this.name, declared, stored);
-        }
+        if (declared !== undefined && !this.#accepts(stored))
+          throw new LimitMismatchError(this.name, { declared, stored });
         checkWeight(this.name, weight, stored.limit);
         return stored;
       }
@@ -213,16 +213,24 @@ export class Semaphore extends Lockable<Lock, WeightOption> {
     await declareLimit(this.session.client, this.name, limit, call);
   }
 
-  /**
-   * Marks the permit as held if the limit allows it beside all older ones, also those that are not marked yet.
-   * @returns undefined, or the revision at which the limit did not allow it.
-   */
-  async #admit(
-    entry: QueueEntry,
-    weight: number,
-    signal: AbortSignal,
-  ): Promise<number | undefined> {
-    const { client, leaseId: lease } = entry.session;
+  async #admit(entry: QueueEntry, weight: number, waiting: TurnOptions): Promise<void> {
+    const { signal } = waiting;
+    const watch = PermitWatch.open(this.session.client, this.name);
+    try {
+      for (;;) {
+        const stored = await waitUntilFits(watch, entry, weight, waiting);
+        if (stored !== undefined && (await this.#markHeld(entry, stored, signal))) return;
+        // The entry or the limit has changed. The watch may lag, so ask the store.
+        if (await this.#tryAdmit(entry, weight, signal)) return;
+      }
+    } finally {
+      watch.release();
+    }
+  }
+
+  /** Marks the permit as held if it fits beside all older entries, whether or not they are held. */
+  async #tryAdmit(entry: QueueEntry, weight: number, signal: AbortSignal): Promise<boolean> {
+    const { client } = entry.session;
     const limit = limitKey(this.name);
     const call = { signal, timeoutMs: noDeadline };
     for (;;) {
@@ -239,25 +247,20 @@ export class Semaphore extends Lockable<Lock, WeightOption> {
       }
       const stored = limitIn(kv);
       checkWeight(this.name, weight, stored.limit);
-      if (older.weight + weight > stored.limit) return Math.min(read.revision, older.revision);
-      // The count needs no condition, because older entries can only leave.
-      const { succeeded } = await client
-        .txn()
-        .if(entry.condition, compare.modRevision(limit, '=', stored.modRevision))
-        .do(op.put(entry.key, entry.rules.value(true), { lease }))
-        .commit(call);
-      if (succeeded) return undefined;
+      if (older.weight + weight > stored.limit) return false;
+      if (await this.#markHeld(entry, stored, signal)) return true;
     }
   }
 
-  async #untilChange(prefix: string, revision: number, signal: AbortSignal): Promise<void> {
-    const limit = limitKey(this.name);
-    const ranges = [{ prefix }, limit];
-    const watching = { ranges, startRevision: revision + 1, keysOnly: true, signal };
-    const wait = firstFound(this.session.client, watching, (events) =>
-      events.find(({ type, kv }) => type === 'delete' || kv.wireKey === limit),
-    );
-    await traceWait(prefix, undefined, wait);
+  /** Older entries can only leave, so an entry that fits continues to until the limit changes. */
+  async #markHeld(entry: QueueEntry, stored: StoredLimit, signal: AbortSignal): Promise<boolean> {
+    const { client, leaseId: lease } = entry.session;
+    const { succeeded } = await client
+      .txn()
+      .if(entry.condition, compare.modRevision(limitKey(this.name), '=', stored.modRevision))
+      .do(op.put(entry.key, entry.rules.value(true), { lease }))
+      .commit({ signal, timeoutMs: noDeadline });
+    return succeeded;
   }
 }
 
@@ -297,12 +300,9 @@ function turnRule(permits: string): TurnRule & { readonly kind: typeof kind } {
 }
 
 function isHeld(kv: KeyValue): boolean {
-  return objectIn(kv).held === true;
+  return permitIn(kv).isHeld;
 }
 
 function weightOf(kvs: readonly KeyValue[]): number {
-  return kvs.reduce((sum, kv) => {
-    const { weight } = objectIn(kv);
-    return sum + (typeof weight === 'number' ? weight : 1);
-  }, 0);
+  return kvs.reduce((sum, kv) => sum + permitIn(kv).weight, 0);
 }

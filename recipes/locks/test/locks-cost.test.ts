@@ -227,3 +227,33 @@ test('a client that is closed right after a lock leaves no timer that delays the
   await client.close();
   assert.deepEqual([...timers], []);
 });
+
+for (const isShared of [true, false]) {
+  test(`releasing a permit costs as many bytes with 200 waiters as with 70, ${isShared ? 'in two clients' : 'each in its own client'}`, async (t) => {
+    const bytesWith = async (length) => {
+      const cluster = await startCluster(t, 1);
+      const processes = await Promise.all(
+        Array.from({ length: isShared ? 2 : length }, () => counted(cluster)),
+      );
+      const held = [];
+      for (let at = 0; at < length; at++) {
+        const { session } = processes[at % processes.length];
+        new Semaphore(session, 'a', { limit: 3 }).acquire().then(
+          (permit) => held.push(permit),
+          () => {},
+        );
+        await cluster.advance(1);
+      }
+      const total = () => processes.reduce((sum, { receivedBytes }) => sum + receivedBytes(), 0);
+      const before = total();
+      for (let at = 0; at < 30; at++) {
+        await held[at].release();
+        await cluster.advance(1);
+      }
+      assert.equal(held.length, 33);
+      return total() - before;
+    };
+    const [few, many] = [await bytesWith(70), await bytesWith(200)];
+    assert.ok(many < few * 1.1, `${few} and ${many} bytes`);
+  });
+}
