@@ -3,7 +3,9 @@ import {
   type CallOptions,
   type Client,
   type Compare,
+  DeadlineError,
   LeaseLostError,
+  pause,
   type Session,
 } from '@lockstep/client';
 import { admit } from './admission.ts';
@@ -14,7 +16,8 @@ import { abandon, leave, QueueEntry } from './queue-entry.ts';
 import { waitInQueues } from './queue-wait.ts';
 import type { SessionSource } from './session-source.ts';
 import { removeStaleEntries } from './stale-entry.ts';
-import { noDeadline, WaitDeadline } from './wait-deadline.ts';
+import { shed, TimedWait } from './timed-wait.ts';
+import { noDeadline, WaitDeadline, type WaitEnds } from './wait-deadline.ts';
 
 /** One call of `acquire` or `tryAcquire`. */
 export interface LockRequest<Held> {
@@ -33,8 +36,17 @@ export async function waitForLock<Held>(request: LockRequest<Held>): Promise<Hel
   const { client, source, name, claims, signal, timeoutMs } = request;
   const beganAt = client.clock.now();
   const what = `the lock ${JSON.stringify(name)}`;
-  const ends = { signal, timeoutMs, beganAt, what, outlastsClosing: true };
+  const timed = (timeoutMs ?? signal) === undefined ? undefined : new TimedWait(request, beganAt);
+  const ends = {
+    signal,
+    timeoutMs,
+    beganAt,
+    what,
+    holder: timed?.holder.bind(timed),
+    outlastsClosing: true,
+  };
   for (let isFirst = true; ; isFirst = false) {
+    if (timed?.rejoinAt !== undefined) await waitOutsideQueue(client, ends, timed.rejoinAt);
     const explain = closedErrorHere(client);
     const deadline = new WaitDeadline({ client }, ends);
     const admission = admit(client, name, claims);
@@ -42,23 +54,48 @@ export async function waitForLock<Held>(request: LockRequest<Held>): Promise<Hel
     try {
       if (admission.turn !== undefined) {
         deadline.queued();
+        timed?.queued(deadline);
         await Promise.race([admission.turn, deadline.untilEnded()]);
       }
       const session = deadline.openSession(source) ?? (await deadline.currentSession(source));
-      const entries = await takeInTurn(request, session, deadline);
+      const entries = await takeInTurn(request, session, deadline, timed);
       if (deadline.signal.aborted || deadline.isTooLate) return await refuse(entries, deadline);
       lock = request.hold(ownershipOf(session, claims, entries));
       return lock;
     } catch (error) {
+      if (error === shed) continue;
       // A first attempt without a time limit does not wait through an outage, because its endpoints may be wrong.
       const hasTime = timeoutMs === undefined ? !isFirst : client.clock.now() - beganAt < timeoutMs;
       const outlastsOutage = hasTime && signal?.aborted !== true;
-      if (!isRepeated(error, source, outlastsOutage)) throw explain(error);
+      if (!isRepeated(error, source, outlastsOutage)) throw withCallerStack(explain(error), signal);
     } finally {
       admission.leave();
+      timed?.stop();
       deadline.stop(lock !== undefined);
     }
   }
+}
+
+/** A waiter that was shed still fails only when its time is up or its signal aborts. */
+async function waitOutsideQueue(client: Client, ends: WaitEnds, rejoinAt: number): Promise<void> {
+  const deadline = new WaitDeadline({ client }, ends);
+  deadline.queued();
+  try {
+    if (rejoinAt === Infinity) await deadline.untilEnded();
+    await pause(client.clock, rejoinAt - client.clock.now(), deadline.signal);
+    deadline.signal.throwIfAborted();
+  } catch (error) {
+    throw withCallerStack(error, ends.signal);
+  } finally {
+    deadline.stop();
+  }
+}
+
+/** A timeout is created in a timer, so its own stack doesn't show who was waiting. */
+function withCallerStack(error: unknown, signal: AbortSignal | undefined): unknown {
+  if (error instanceof DeadlineError && error !== signal?.reason)
+    Error.captureStackTrace?.(error, withCallerStack);
+  return error;
 }
 
 /** Resolves with undefined if the lock is not free. */
@@ -96,6 +133,7 @@ async function takeInTurn(
   { client, claims, onQueued }: LockRequest<unknown>,
   session: Session,
   deadline: WaitDeadline,
+  timed: TimedWait | undefined,
 ): Promise<readonly QueueEntry[]> {
   const call = { signal: deadline.signal, timeoutMs: noDeadline };
   call.signal.throwIfAborted();
@@ -108,7 +146,7 @@ async function takeInTurn(
     : QueueEntry.take(session, claims, call));
   if (entries.some(({ hasTurn }) => !hasTurn)) {
     const wasFree = conditions !== undefined;
-    await waitInQueues({ client, claims, entries, deadline, onQueued, wasFree });
+    await waitInQueues({ client, claims, entries, deadline, onQueued, wasFree, timed });
   }
   return entries;
 }

@@ -16,8 +16,13 @@ export interface LockSpec extends QueueRules {
    * @throws InvalidError if the lock can never be acquired with these options.
    */
   free(call: CallOptions, willWait?: boolean): Promise<readonly Compare[] | undefined>;
-  /** Waits until the entry holds the lock. By default, that is when no older key blocks it. */
-  admit?(entry: QueueEntry, options: TurnOptions): Promise<void>;
+  /**
+   * Waits until the entry holds the lock. By default, that is when no older key blocks it.
+   * @param onFit called when only the write that claims the lock remains.
+   */
+  admit?(entry: QueueEntry, options: TurnOptions, onFit: () => void): Promise<void>;
+  /** For a lock with a limit, returns the share of it that is reserved for waiters but not yet claimed. */
+  idleShare?(): number;
   /** Admits the entry if that needs no wait. By default, a lock admits an entry that no older key blocks. */
   tryAdmit?(entry: QueueEntry, signal: AbortSignal): Promise<boolean>;
   /**

@@ -3,25 +3,28 @@
 import { untilTurnOrDeadlock, type Wait } from './deadlock.ts';
 import type { LockSpec } from './lock-spec.ts';
 import { abandon, type QueueEntry, type TurnOptions } from './queue-entry.ts';
+import type { TimedWait } from './timed-wait.ts';
 
 interface QueueWait extends Wait {
   readonly onQueued: ((position: number) => void) | undefined;
   /** True if a semaphore had room, but another client has entered its queue first. */
   readonly wasFree: boolean;
+  readonly timed: TimedWait | undefined;
 }
 
 /** Resolves when all entries have their turn. On an error, leaves the queues. */
 export async function waitInQueues(wait: QueueWait): Promise<void> {
-  const { claims, entries, deadline, onQueued, wasFree } = wait;
-  const { signal } = deadline;
+  const { claims, entries, deadline, wasFree, timed } = wait;
+  timed?.queued(deadline, entries);
   try {
     // There is probably still room, and counting the queue is cheaper than watching it.
-    if (wasFree && (await admitsOnly(claims, entries, signal))) return;
+    if (wasFree && (await admitsOnly(claims, entries, deadline.signal))) return;
     deadline.queued();
-    await untilTurnOrDeadlock(waitForTurns(claims, entries, { signal, onQueued }), wait);
+    await untilTurnOrDeadlock(waitForTurns(wait), wait);
   } catch (error) {
     deadline.end(error);
-    abandon(entries);
+    if (timed === undefined) abandon(entries);
+    else timed.abandon();
     throw error;
   }
 }
@@ -36,11 +39,8 @@ async function admitsOnly(
   return (await claim?.tryAdmit?.(entry, signal)) === true;
 }
 
-function waitForTurns(
-  claims: readonly LockSpec[],
-  entries: readonly QueueEntry[],
-  { signal, onQueued }: TurnOptions,
-): Promise<unknown> {
+function waitForTurns({ claims, entries, deadline, onQueued, timed }: QueueWait): Promise<unknown> {
+  const { signal } = deadline;
   const positions = entries.map(() => 0);
   const report = (at: number, position: number): void => {
     const reported = Math.max(...positions);
@@ -51,7 +51,9 @@ function waitForTurns(
   return Promise.all(
     entries.map(async (entry, at) => {
       const options: TurnOptions = { signal, onQueued: onQueued && ((place) => report(at, place)) };
-      await (claims[at]?.admit?.(entry, options) ?? entry.waitForTurn(options));
+      const unblocked = (): void => timed?.unblocked(entry);
+      await (claims[at]?.admit?.(entry, options, unblocked) ??
+        entry.waitForTurn(options).then(unblocked));
       positions[at] = 0;
     }),
   );

@@ -137,7 +137,8 @@ export class Semaphore extends Lockable<Lock, WeightOption> {
           const sameLimit = compare.modRevision(limitKey(this.name), '=', stored.modRevision);
           return [sameLimit, noKeysAfter(permits, all.revision)];
         },
-        admit: (entry, waiting) => this.#admit(entry, weight, waiting),
+        admit: (entry, waiting, onFit) => this.#admit(entry, weight, waiting, onFit),
+        idleShare: () => PermitWatch.find(this.session.client, this.name)?.idleShare() ?? 0,
         tryAdmit: (entry, signal) => this.#tryAdmit(entry, weight, signal),
         // Other holders may return their permits first.
         needs: async (_entry, others, call) => {
@@ -213,13 +214,21 @@ export class Semaphore extends Lockable<Lock, WeightOption> {
     await declareLimit(this.session.client, this.name, limit, call);
   }
 
-  async #admit(entry: QueueEntry, weight: number, waiting: TurnOptions): Promise<void> {
+  async #admit(
+    entry: QueueEntry,
+    weight: number,
+    waiting: TurnOptions,
+    onFit: () => void,
+  ): Promise<void> {
     const { signal } = waiting;
     const watch = PermitWatch.open(this.session.client, this.name);
     try {
       for (;;) {
         const stored = await waitUntilFits(watch, entry, weight, waiting);
-        if (stored !== undefined && (await this.#markHeld(entry, stored, signal))) return;
+        if (stored !== undefined) {
+          onFit();
+          if (await this.#markHeld(entry, stored, signal)) return;
+        }
         // The entry or the limit has changed. The watch may lag, so ask the store.
         if (await this.#tryAdmit(entry, weight, signal)) return;
       }

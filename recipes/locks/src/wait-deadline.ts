@@ -25,6 +25,8 @@ export interface WaitEnds {
   readonly beganAt?: number | undefined;
   /** The subject of the error message after the timeout. */
   readonly what: string;
+  /** Describes the holder for that message, if it is known. */
+  readonly holder?: (() => string | undefined) | undefined;
   /**
    * Whether the wait continues while the client is being closed, until the sessions of the client end. Running tasks may need
    * the lock, and a rejected promise without a handler would end the process. By default, only code under a lock continues to
@@ -59,8 +61,11 @@ export class WaitDeadline {
       const { state, reason } = client.connection;
       const waitedFor = state === 'connected' ? this.#waitsFor : 'store';
       const outage =
-        waitedFor === 'lock' ? '' : `: no member is responding${reason ? ` (${reason})` : ''}`;
-      const message = `${what} could not be acquired within ${timeoutMs} ms${outage}`;
+        state === 'connected'
+          ? 'the cluster did not respond in time'
+          : `no member is responding${reason ? ` (${reason})` : ''}`;
+      const why = waitedFor === 'lock' ? ends.holder?.() : outage;
+      const message = `${what} could not be acquired within ${timeoutMs} ms${why ? `: ${why}` : ''}`;
       this.end(new DeadlineError(message, undefined, waitedFor));
     };
     const { clock } = client;

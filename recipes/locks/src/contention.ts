@@ -1,0 +1,58 @@
+/** What a client has recently learned about the locks for which its requests time out. */
+import type { Client, Clock } from '@lockstep/client';
+import type { LockSpec } from './lock-spec.ts';
+import { Shedding } from './shedding.ts';
+
+const locksMax = 1_000;
+/** Lookups and timeouts share a budget of ten per second, so there are no lookups under overload. */
+const lookupCostMs = 100;
+const lookupBudgetMs = 1_000;
+
+export interface LockContention {
+  readonly shedding: Shedding;
+  /** The latest description of the holder, and when it was read. */
+  holder?: { readonly text: string; readonly at: number };
+  /** True while a read of the queue is in flight. */
+  isSampling?: boolean;
+}
+
+export class Contention {
+  static readonly #ofClients = new WeakMap<Client, Contention>();
+  readonly #clock: Clock;
+  /** Least recently used first. */
+  readonly #locks = new Map<string, LockContention>();
+  #spentUntil = -Infinity;
+
+  private constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  static of(client: Client): Contention {
+    const contention = Contention.#ofClients.get(client) ?? new Contention(client.clock);
+    Contention.#ofClients.set(client, contention);
+    return contention;
+  }
+
+  find({ lock }: LockSpec): LockContention | undefined {
+    return this.#locks.get(lock);
+  }
+
+  track({ lock }: LockSpec): LockContention {
+    const tracked = this.#locks.get(lock) ?? { shedding: new Shedding(this.#clock) };
+    this.#locks.delete(lock);
+    this.#locks.set(lock, tracked);
+    if (this.#locks.size > locksMax) this.#locks.delete(this.#locks.keys().next().value ?? '');
+    return tracked;
+  }
+
+  get mayLookUp(): boolean {
+    return this.#spentUntil - this.#clock.now() < lookupBudgetMs;
+  }
+
+  /** Charges a lookup or a timeout to the budget. */
+  charge(): void {
+    const now = this.#clock.now();
+    const spentMs = Math.max(0, this.#spentUntil - now) + lookupCostMs;
+    this.#spentUntil = now + Math.min(spentMs, 2 * lookupBudgetMs);
+  }
+}

@@ -1,0 +1,77 @@
+/**
+ * Load shedding keeps an overloaded lock from collapsing.
+ *
+ * Under overload, the waiter at the head of a FIFO queue is always about to give up. If waiters give
+ * up faster than a write completes, nearly every turn goes to one that has already left. When a
+ * client sees this, its waiters leave at a random moment just before they would give up. That thins
+ * out the head of the queue, so those that remain have time to take their turn.
+ */
+import type { Clock } from '@lockstep/client';
+
+/** The weight of the latest sample in a moving average. */
+const smoothing = 1 / 8;
+/** A lock is collapsing if it sits idle for more than this share of the time despite a backlog. */
+const idleShareMax = 0.25;
+/** How long an observation applies. */
+const memoryMs = 5_000;
+/** The length of the shedding window, in write latencies. */
+const windowWrites = 8;
+/** About one waiter in 20 (e^3) stays until the end of the window. */
+const decay = 3;
+const abortsCompared = 4;
+
+/** Decides when one client sheds its waiters for one lock. */
+export class Shedding {
+  readonly #clock: Clock;
+  #idleShare = 0;
+  #writeMs: number | undefined;
+  #collapsedAt = -Infinity;
+  #aborts: readonly { readonly at: number; readonly afterMs: number }[] = [];
+  readonly #signals = new WeakSet<AbortSignal>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Records how much of the lock was idle when a waiter gave up, and how long its removal took. */
+  recordRemoval(idleShare: number, writeMs: number): void {
+    this.#idleShare += smoothing * (idleShare - this.#idleShare);
+    this.#writeMs ??= writeMs;
+    this.#writeMs += smoothing * (writeMs - this.#writeMs);
+    if (this.#idleShare > idleShareMax) this.#collapsedAt = this.#clock.now();
+  }
+
+  recordAbort(afterMs: number): void {
+    this.#aborts = [...this.#aborts, { at: this.#clock.now(), afterMs }].slice(-abortsCompared);
+  }
+
+  /** How long before it would give up a waiter may be shed. */
+  get windowMs(): number {
+    return windowWrites * (this.#writeMs ?? 0);
+  }
+
+  /**
+   * A signal doesn't reveal its deadline, but if the latest waits were all aborted after about the
+   * same time, the next one probably will be too. Returns that time, or Infinity.
+   */
+  predictAbortMs(signal: AbortSignal): number {
+    // A signal that outlives a request is not its timeout.
+    if (this.#signals.has(signal)) return Infinity;
+    this.#signals.add(signal);
+    const waits = this.#aborts.filter(({ at }) => this.#isRecent(at)).map(({ afterMs }) => afterMs);
+    const [shortest, longest] = [Math.min(...waits), Math.max(...waits)];
+    const agree = waits.length === abortsCompared && longest - shortest <= this.windowMs;
+    return agree ? shortest : Infinity;
+  }
+
+  /** Returns how early a waiter with this time limit should leave, or 0 if it should stay. */
+  pickLeadMs(limitMs: number): number {
+    if (!this.#isRecent(this.#collapsedAt)) return 0;
+    const share = Math.max(0, 1 + Math.log(this.#clock.random()) / decay);
+    return share * Math.min(this.windowMs, limitMs / 2);
+  }
+
+  #isRecent(at: number): boolean {
+    return this.#clock.now() - at < memoryMs;
+  }
+}

@@ -1,0 +1,177 @@
+import type { Client, KeyValue } from '@lockstep/client';
+import { Contention, type LockContention } from './contention.ts';
+import type { LockSpec } from './lock-spec.ts';
+import { abandon, type QueueEntry } from './queue-entry.ts';
+import { describeHolder, type KeyRead, nearestKeys, oldestKeys } from './queue-sample.ts';
+import type { Shedding } from './shedding.ts';
+import type { WaitDeadline } from './wait-deadline.ts';
+
+/** Ends the attempt of a waiter that is shed. It never reaches the caller. */
+export const shed: Error = new Error('the lock request was shed because the lock is overloaded');
+
+/** How long before the timeout the holder is looked up, so that the error needn't wait for it. */
+const lookupLeadMs = 250;
+
+interface TimedRequest {
+  readonly client: Client;
+  readonly claims: readonly LockSpec[];
+  readonly signal: AbortSignal | undefined;
+  readonly timeoutMs: number | undefined;
+}
+
+/**
+ * Handles the last moments of a lock request that can give up, through `timeoutMs` or a signal: it
+ * finds out who holds the lock, and leaves early if the lock is collapsing (see `shedding.ts`).
+ */
+export class TimedWait {
+  /** Set when the waiter is shed. It rejoins the queue if it is still waiting at this time. */
+  rejoinAt: number | undefined;
+  readonly #client: Client;
+  readonly #claims: readonly LockSpec[];
+  readonly #signal: AbortSignal | undefined;
+  readonly #timeoutMs: number;
+  readonly #beganAt: number;
+  readonly #contention: Contention;
+  readonly #timers: (() => void)[] = [];
+  #deadline: WaitDeadline | undefined;
+  #entries: readonly QueueEntry[] = [];
+  /** The entries whose turn has come, in that order. */
+  #unblocked: QueueEntry[] = [];
+
+  constructor({ client, claims, signal, timeoutMs = Infinity }: TimedRequest, beganAt: number) {
+    this.#client = client;
+    this.#claims = claims;
+    this.#signal = signal;
+    this.#timeoutMs = timeoutMs;
+    this.#beganAt = beganAt;
+    this.#contention = Contention.of(client);
+  }
+
+  /** @param entries one for each claim, or none while the request waits inside the process. */
+  queued(deadline: WaitDeadline, entries: readonly QueueEntry[] = []): void {
+    this.#entries = entries;
+    this.#unblocked = [];
+    if (this.#deadline === deadline) return;
+    this.#deadline = deadline;
+    this.#at(shortlyBefore(this.#timeoutMs), () => this.#lookUpHolder(deadline.signal));
+    if (this.rejoinAt === undefined) this.#planShedding(deadline);
+  }
+
+  unblocked(entry: QueueEntry): void {
+    this.#unblocked.push(entry);
+  }
+
+  stop(): void {
+    for (const cancel of this.#timers.splice(0)) cancel();
+  }
+
+  /** Describes a holder that was seen during this wait. */
+  holder(): string | undefined {
+    const blocker = this.#blocker();
+    return (blocker ? [blocker.claim] : this.#claims)
+      .map((claim) => this.#contention.find(claim)?.holder)
+      .find((holder) => holder !== undefined && holder.at > this.#beganAt)?.text;
+  }
+
+  /** Leaves the queues in the background, and samples the lock in the same call. */
+  abandon(): void {
+    const entries = this.#entries;
+    const blocker = this.#blocker();
+    const lock = blocker && this.#contention.track(blocker.claim);
+    const { clock } = this.#client;
+    this.#contention.charge();
+    if (this.#signal?.aborted) lock?.shedding.recordAbort(clock.now() - this.#beganAt);
+    if (!blocker || !lock || lock.isSampling || blocker.entry.session.lost.aborted) {
+      abandon(entries);
+      return;
+    }
+    const { claim, entry } = blocker;
+    const [sentAt, idleShare] = [clock.now(), claim.idleShare?.()];
+    const removals = entries.flatMap(({ removal }) => removal);
+    const success = [oldestKeys(claim, entry), nearestKeys(claim, entry), ...removals];
+    this.#sample(lock, claim, success).then(
+      ([, nearest = []]) => {
+        const hadTurn = !nearest.some((kv) => claim.judge(kv) === 'blocks');
+        lock.shedding.recordRemoval(idleShare ?? Number(hadTurn), clock.now() - sentAt);
+      },
+      () => abandon(entries),
+    );
+  }
+
+  #lookUpHolder(signal: AbortSignal): void {
+    const blocker = this.#blocker();
+    if (blocker === undefined || !this.#contention.mayLookUp) return;
+    const { claim, entry } = blocker;
+    const lock = this.#contention.track(claim);
+    const freshAfter = Math.max(this.#beganAt, this.#client.clock.now() - 1_000);
+    if (lock.isSampling || (lock.holder?.at ?? -Infinity) > freshAfter) return;
+    this.#contention.charge();
+    // If the read fails, the timeout just doesn't name the holder.
+    this.#sample(lock, claim, [oldestKeys(claim, entry)], signal).catch(() => {});
+  }
+
+  /** Runs a transaction that starts with {@link oldestKeys}, and records the holder. */
+  async #sample(
+    lock: LockContention,
+    claim: LockSpec,
+    success: readonly KeyRead[],
+    signal?: AbortSignal,
+  ): Promise<readonly (readonly KeyValue[])[]> {
+    const { clock } = this.#client;
+    const at = clock.now();
+    lock.isSampling = true;
+    try {
+      const { results } = await this.#client.txn({ success }, { signal });
+      const text = describeHolder(claim, results[0] ?? [], clock.wall());
+      if (text !== undefined) lock.holder = { text, at };
+      return results;
+    } finally {
+      lock.isSampling = false;
+    }
+  }
+
+  #planShedding(deadline: WaitDeadline): void {
+    const signal = this.#signal;
+    const known = this.#sheddings();
+    const aborts = signal === undefined ? [] : known.map((one) => one.predictAbortMs(signal));
+    const limitMs = Math.min(this.#timeoutMs, ...aborts);
+    const windowMs = Math.max(0, ...known.map((one) => one.windowMs));
+    // Decide late, because the collapse may begin during this wait.
+    this.#at(shortlyBefore(limitMs, windowMs), () => {
+      const leadMs = Math.max(0, ...this.#sheddings().map((one) => one.pickLeadMs(limitMs)));
+      if (leadMs === 0) return;
+      this.#at(limitMs - leadMs, () => {
+        if (this.#entries.length > 0 && this.#firstBlocked() === undefined) return;
+        this.rejoinAt = limitMs < this.#timeoutMs ? this.#beganAt + limitMs + windowMs : Infinity;
+        deadline.end(shed);
+      });
+    });
+  }
+
+  #sheddings(): readonly Shedding[] {
+    return this.#claims.flatMap((claim) => this.#contention.find(claim)?.shedding ?? []);
+  }
+
+  #firstBlocked(): QueueEntry | undefined {
+    return this.#entries.find((entry) => !this.#unblocked.includes(entry));
+  }
+
+  /** Returns the lock that the request is waiting for, or waited for last. */
+  #blocker(): { readonly claim: LockSpec; readonly entry: QueueEntry } | undefined {
+    const entry = this.#firstBlocked() ?? this.#unblocked.at(-1);
+    const claim = entry && this.#claims[this.#entries.indexOf(entry)];
+    return entry && claim && { claim, entry };
+  }
+
+  /** Calls `run` once the request has waited for this long, which may be never. */
+  #at(waitedMs: number, run: () => void): void {
+    if (waitedMs === Infinity) return;
+    const { clock } = this.#client;
+    const delayMs = Math.round(this.#beganAt + waitedMs - clock.now());
+    this.#timers.push(clock.after(Math.max(0, delayMs), run));
+  }
+}
+
+function shortlyBefore(limitMs: number, atLeastMs = 0): number {
+  return Math.max(limitMs / 2, limitMs - Math.max(lookupLeadMs, atLeastMs));
+}
