@@ -75,6 +75,32 @@ export const lockBugs: readonly PlantedBug[] = [
     seeds: 40,
   },
   {
+    name: 'lock-permit-ignores-its-weight',
+    edits: [
+      {
+        file: `${locks}/permit-queue.ts`,
+        find: 'if (this.#fittingWeight + permit.weight > this.#limit) break;',
+        replace: 'if (this.#fittingWeight >= this.#limit) break;',
+      },
+    ],
+    effect: 'A heavy permit is granted as soon as there is any room.',
+    world: 'locks',
+    seeds: 40,
+  },
+  {
+    name: 'lock-permit-ignores-older-waiters',
+    edits: [
+      {
+        file: `${locks}/permit-queue.ts`,
+        find: 'if (this.#fittingWeight + permit.weight > this.#limit) break;',
+        replace: 'if (this.#fittingWeight + permit.weight > this.#limit) continue;',
+      },
+    ],
+    effect: 'A light permit takes room that an older waiter also counts on.',
+    world: 'locks',
+    seeds: 40,
+  },
+  {
     name: 'lock-turn-after-any-deletion',
     edits: [
       {
