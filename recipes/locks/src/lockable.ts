@@ -173,14 +173,14 @@ export abstract class Lockable<
   }
 }
 
-/** Inside a job, the wait ends at the task's time limit. Otherwise, runs that have timed out would still get the lock. */
+/** A wait that a job's task awaits ends at its time limit, or runs that have timed out would still get the lock. */
 function waitWithinTask<Held extends Lock>(
   request: LockRequest<Held> & WaitDetails,
 ): Promise<Held> {
-  const deadline = TaskLocks.deadline();
-  if (deadline === undefined) return waitForLock(request);
-  const linked = new LinkedController(request.signal, deadline);
-  return linked.during((signal) => waitForLock({ ...request, signal }));
+  if (TaskLocks.deadline() === undefined) return waitForLock(request);
+  const linked = new LinkedController(request.signal);
+  const waiting = linked.during((signal) => waitForLock({ ...request, signal }));
+  return TaskLocks.limit(waiting, (reason) => linked.abort(reason));
 }
 
 function checkedRun(what: string, task: unknown, options: RunLimit): RunLimit {

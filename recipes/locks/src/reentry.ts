@@ -62,7 +62,7 @@ export class Run {
 
   /** Calls a function that the innermost task with a lock awaits in a way that stack traces do not show, such as with a time limit. */
   static awaitPart<Result>(part: () => Promise<Result> | Result): Promise<Result> | Result {
-    const run = runsOfCaller().findLast(({ keys }) => keys.length > 0);
+    const run = holderOfCaller();
     return run === undefined || run.#frame === undefined ? part() : run.#frame.call(part);
   }
 
@@ -98,6 +98,11 @@ export function keysOf(some: readonly Run[]): readonly string[] {
 /** Returns the tasks that have started the caller and still run. */
 export function runsOfCaller(): readonly Run[] {
   return runsAround.getStore()?.filter((run) => !run.isOver) ?? noRuns;
+}
+
+/** Returns the innermost task with a lock or term that has started the caller. */
+export function holderOfCaller(): Run | undefined {
+  return runsOfCaller().findLast(({ keys }) => keys.length > 0);
 }
 
 export function runsOf(client: Client): readonly Run[] {

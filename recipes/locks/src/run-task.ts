@@ -39,8 +39,6 @@ export async function runTask<Held extends Lock, Result>(
   const stop = new AbortController();
   const abort = (reason: unknown): void => stop.abort(reason);
   const stopListening = whenAborted(client.closing, abort);
-  const deadline = TaskLocks.deadline();
-  const leaveDeadline = deadline && whenAborted(deadline, abort);
   const beganInClose = client.closing.aborted;
   lock.beginTask(stop.signal);
   lock.onLoss = abort;
@@ -48,11 +46,12 @@ export async function runTask<Held extends Lock, Result>(
   const name = (): string => workUnder(claims.map((claim) => claim.name));
   const finish = keepOpen(client, () => run.awaitsCaller(), session, name);
   const kept = TaskLocks.keep(session, lock.keys);
-  const running = run.perform(() => {
+  const performing = run.perform(() => {
     // The client may have been closed just after the lock was acquired.
     if (session.endedBy === 'close') session.assertValid();
     return task(lock, stop.signal);
   });
+  const running = TaskLocks.limit(performing, abort);
   const limit = maxMs === undefined ? undefined : { lock, maxMs, stop, late: lateTask(maxMs) };
   try {
     return await releasedAfter(limit === undefined ? running : withLimit(running, limit), {
@@ -71,7 +70,6 @@ export async function runTask<Held extends Lock, Result>(
     throw lock.current.isGivenUp || wasRefused ? stop.signal.reason : error;
   } finally {
     stopListening();
-    leaveDeadline?.();
     kept?.abort();
   }
 }

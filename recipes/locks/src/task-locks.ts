@@ -1,7 +1,11 @@
-/** Ties locks to the job's task that requests them: the worker thread renews them, and they share its time limit. */
+/**
+ * Ties locks to a job's task. The worker thread renews all locks that are requested in the task's
+ * async context, but only those that the task awaits share its time limit.
+ */
 import type { Session } from '@lockstep/client';
 import { LinkedController, SharedSession, whenAborted } from '@lockstep/client/internal';
 import { AsyncLocalStorage } from '#async-context';
+import { holderOfCaller } from './reentry.ts';
 import type { SessionSource } from './session-source.ts';
 
 interface JobTask {
@@ -21,6 +25,8 @@ const locksAround = new AsyncLocalStorage<TaskLocks>();
 export class TaskLocks {
   readonly #task: JobTask;
   readonly #beganAt: number;
+  /** The job's term, whose stack frame awaits the task. */
+  readonly #term = holderOfCaller();
   readonly #holds = new Map<Session, Promise<void>>();
 
   private constructor(task: JobTask) {
@@ -42,6 +48,26 @@ export class TaskLocks {
   static deadline(): AbortSignal | undefined {
     const locks = TaskLocks.#ofCaller();
     return locks === undefined || locks.#task.late.aborted ? undefined : locks.#task.late;
+  }
+
+  /**
+   * Settles like `work`, and calls `abort` if the calling task awaits the result when it reaches its
+   * time limit. Async context alone proves nothing, because queues pass it on to unrelated work.
+   */
+  static limit<Result>(work: Promise<Result>, abort: (reason: unknown) => void): Promise<Result> {
+    const locks = TaskLocks.#ofCaller();
+    if (locks === undefined || locks.#task.late.aborted) return work;
+    let forget = (): void => {};
+    const check = async (): Promise<never> => {
+      const reason = await new Promise((resolve) => {
+        forget = whenAborted(locks.#task.late, resolve);
+      });
+      if (locks.#term?.awaitsCaller()) abort(reason);
+      return new Promise(() => {});
+    };
+    // Async stack traces lead through a race, but end at a promise with two handlers. This way both
+    // the check and the deadlock detection inside `work` can see which tasks await them.
+    return Promise.race([work, check()]).finally(() => forget());
   }
 
   /**

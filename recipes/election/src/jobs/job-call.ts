@@ -35,6 +35,8 @@ export async function callTask(
   { jobStop, over }: CallSignals,
 ): Promise<CallEnd> {
   const stop = new AbortController();
+  // Linked first, so that locks check whether the task awaits them before it reacts to its signal.
+  const lockLimit = new LinkedController(stop.signal);
   const linked = new LinkedController(stop.signal, jobStop);
   const { signal } = linked;
   const lost = new LinkedController(term.lost);
@@ -50,7 +52,7 @@ export async function callTask(
   // With `worker`, a program that hangs keeps everything.
   const threadMs = keepAlive === 'worker' ? Infinity : (maxMs ?? Infinity);
   const heldMs = keepAlive === 'loop' ? 0 : threadMs;
-  const locks = { session, maxMs: heldMs, late: stop.signal, over: over.signal };
+  const locks = { session, maxMs: heldMs, late: lockLimit.signal, over: over.signal };
   const call = async (): Promise<CallEnd> => {
     try {
       await TaskLocks.during(locks, work);
