@@ -22,7 +22,7 @@ async function campaign() {
       await txn().do(op.put('examples/billing-by', identity)).commit();
       if (!signal.aborted) await once(signal, 'abort');
     },
-    { signal: end.signal },
+    { signal: end.signal, restartOnError: true },
   );
 }
 

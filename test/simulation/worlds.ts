@@ -52,10 +52,15 @@ export const worlds: Readonly<Record<WorldName, (seed: number) => Promise<WorldR
         const { runs, missed, interrupted } = await contendForJobs(ends, half);
         return { 'runs of jobs': runs, 'missed runs': missed, 'interrupted runs': interrupted };
       }
-      const { terms, transfers } = await contendForLeadership(ends, half, half % 3 !== 0, {
-        versions: await versionsOf(half),
-      });
-      return { terms, 'leadership transfers': transfers };
+      const { terms, transfers, restarts } = await contendForLeadership(
+        ends,
+        half,
+        half % 3 !== 0,
+        {
+          versions: await versionsOf(half),
+        },
+      );
+      return { terms, 'leadership transfers': transfers, 'restarts after errors': restarts };
     }),
   jobs: async (seed) =>
     jobDays(seed, seed % 4 === 0 ? await versionOf(recentRelease(seed / 4)) : present),

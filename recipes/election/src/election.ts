@@ -120,11 +120,12 @@ const campaignRules: OptionRules<CampaignOptions> = {
   timeoutMs: rule.orText(rule.ms),
   onQueued: rule.function,
 };
-export const runRules: OptionRules<RunOptions> = {
+export const jobRunRules: OptionRules<Omit<RunOptions, 'restartOnError'>> = {
   signal: rule.signal,
   restart: rule.oneOf('always', 'never'),
   onError: rule.function,
 };
+const runRules: OptionRules<RunOptions> = { ...jobRunRules, restartOnError: rule.flag };
 
 /**
  * Leader election: elects one leader at a time from any number of candidates, and lets any client
@@ -260,10 +261,10 @@ export class Election<Value = string> {
    * finish and then campaigns again. Failed campaigns are retried with backoff.
    *
    * When the task returns, `run` resigns and resolves. When the task throws, `run` resigns and
-   * rejects with that error, unless the error is a store outage, in which case it campaigns again.
-   * After `resign` or `transferTo`, or when the client is closing, `run` resolves once the task has
-   * finished.
-   * @throws any error from the task.
+   * rejects with that error, unless `restartOnError` is set or the error is a store outage, in which
+   * case it campaigns again. After `resign` or `transferTo`, or when the client is closing, `run`
+   * resolves once the task has finished.
+   * @throws any error from the task, unless `restartOnError` is set.
    * @throws InvalidError if `run` is already active.
    * @throws ClosedError if the client is already closed.
    * @throws DeniedError if a permission is missing at the start, or stays missing for 30 seconds.
@@ -276,6 +277,8 @@ export class Election<Value = string> {
     if (typeof task !== 'function' && typeof task?.onElected !== 'function') {
       throw invalid('the task must be a function or { onElected, onEnded }');
     }
+    if (options.restartOnError && options.restart === 'never')
+      throw invalid("restartOnError and restart: 'never' cannot be used together");
     if (this.#isRunning)
       throw invalid(`run() is already active for the election ${JSON.stringify(this.name)}`);
     this.#isRunning = true;

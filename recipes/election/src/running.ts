@@ -62,9 +62,16 @@ export interface RunOptions extends Pick<RestartOption, 'restart'> {
    */
   readonly signal?: AbortSignal | undefined;
   /**
+   * If the task throws, `run` resigns, reports the error to `onError`, and campaigns again after a
+   * backoff of up to 10 seconds. Set it for any long-running leader: otherwise `run` rejects, and a
+   * database outage can remove every candidate in turn. Cannot be combined with `restart: 'never'`.
+   * Default: false.
+   */
+  readonly restartOnError?: boolean | undefined;
+  /**
    * Called with errors that do not stop `run`: failed campaigns that will be retried, and task
-   * errors thrown during an outage or after the term was lost. By default, they are emitted as
-   * process warnings.
+   * errors thrown during an outage, after the term was lost, or with `restartOnError`. By default,
+   * they are emitted as process warnings.
    */
   readonly onError?: ((error: unknown) => void) | undefined;
 }
@@ -93,10 +100,13 @@ export async function runTerms<Value>(
 ): Promise<void> {
   const { clock, closing } = client;
   const stopping = stoppingOf(client);
-  const { signal, restart = 'always', onError = warn } = options;
+  const { signal, restart = 'always', restartOnError = false, onError = warn } = options;
   const isStopped = (): boolean => signal?.aborted === true || closing.aborted;
   if (signal?.aborted !== true) closing.throwIfAborted();
+  const pauseUpTo = (ms: number): Promise<void> =>
+    new LinkedController(signal, closing).during((end) => pause(clock, ms * clock.random(), end));
   let failures = 0;
+  let taskFailures = 0;
   let shortLosses = 0;
   const rights = new RightsGap(clock);
   while (!isStopped()) {
@@ -111,8 +121,7 @@ export async function runTerms<Value>(
       if (isStopped() || stopping.aborted) continue;
       if (restart === 'never' || isFinal(error, rights)) throw error;
       onError(error);
-      const ms = backoffMs(failures++, backoffMsBase, backoffMsMax);
-      await pause(clock, ms * clock.random(), signal);
+      await pauseUpTo(backoffMs(failures++, backoffMsBase, backoffMsMax));
       continue;
     }
     rights.permitted();
@@ -125,6 +134,12 @@ export async function runTerms<Value>(
       workName,
     );
     const failed = 'error' in outcome && !onlyStopped;
+    if (clock.now() - startedMs >= backoffMsMax) taskFailures = 0;
+    if (failed && restartOnError && !wasLost) {
+      onError(outcome.error);
+      await pauseUpTo(backoffMs(taskFailures++, backoffMsBase, backoffMsMax));
+      continue;
+    }
     const triesAgain = metOutage && restart === 'always' && !isStopped();
     if (!wasLost && !triesAgain) {
       if (failed) throw outcome.error;
@@ -140,7 +155,7 @@ export async function runTerms<Value>(
     if (failed) onError(outcome.error);
     shortLosses = wasLost && clock.now() - startedMs < shortTermMs ? shortLosses + 1 : 0;
     if (shortLosses === shortLossesMax) onError(shortLossesError(reason));
-    await pause(clock, spreadMs * clock.random(), signal);
+    await pauseUpTo(spreadMs);
   }
 }
 

@@ -19,6 +19,19 @@ export const jobBugs: readonly PlantedBug[] = [
     seeds: 40,
   },
   {
+    name: 'leader-not-restarted-after-an-error',
+    edits: [
+      {
+        file: `${election}/running.ts`,
+        find: 'if (failed && restartOnError && !wasLost)',
+        replace: 'if (failed && restartOnError && metOutage)',
+      },
+    ],
+    effect: 'A leader whose task throws leaves the election despite restartOnError.',
+    world: 'elections',
+    seeds: 40,
+  },
+  {
     name: 'job-run-repeated',
     edits: [
       {

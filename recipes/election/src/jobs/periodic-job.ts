@@ -12,7 +12,7 @@ import {
   whyMisleading,
 } from '@lockstep/client/internal';
 import { Run } from '@lockstep/locks/internal';
-import { candidateRules, Election, type ElectionOptions, runRules } from '../election.ts';
+import { candidateRules, Election, type ElectionOptions, jobRunRules } from '../election.ts';
 import { ElectionKeys } from '../keys.ts';
 import type { RunOptions } from '../running.ts';
 import type { Term } from '../term.ts';
@@ -245,8 +245,8 @@ export class PeriodicJob {
    * @throws ClosedError if the client is closed.
    * @throws DeniedError if a permission is missing at the start, or stays missing for 30 seconds.
    */
-  async run(given: Omit<RunOptions, 'restart'> = {}): Promise<void> {
-    const options = checkedOptions('job.run()', given, runRules);
+  async run(given: Omit<RunOptions, 'restart' | 'restartOnError'> = {}): Promise<void> {
+    const options = checkedOptions('job.run()', given, jobRunRules);
     const { client, name } = this.#job;
     if (this.#active !== undefined) {
       throw invalid(`run() is already active for the job ${JSON.stringify(name)}`);

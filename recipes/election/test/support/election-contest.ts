@@ -9,6 +9,7 @@ import { clientOf, present, type Version, versionAt } from '../../../../test/sup
 import { Observer } from './elections.ts';
 
 const names = ['a', 'b', 'c', 'd', 'e'];
+const databaseDown = new Error('the database is down');
 
 interface Member extends ReturnType<typeof cuttableClient> {
   readonly identity: string;
@@ -19,6 +20,9 @@ class ElectionLog {
   readonly terms: Term[] = [];
   readonly log: number[] = [];
   readonly failures: unknown[] = [];
+  /** Until then, every leader's task throws. */
+  databaseDownUntil = 0;
+  restarts = 0;
   /**
    * Checks that there is one leader at a time. Does not apply if leaders are also removed by an operator: such a
    * leader learns of its removal after the successor is elected, and then only the guarded writes are exclusive.
@@ -81,6 +85,7 @@ function start(
     });
     elections.terms.push(term);
     while (!stop.aborted) {
+      if (cluster.now < elections.databaseDownUntil) throw databaseDown;
       await term
         .txn()
         .do(op.put('log', String(term.token)))
@@ -88,11 +93,19 @@ function start(
       await within(cluster, 500, stop);
     }
   };
+  // Released versions lack the option, and one candidate covers the default.
+  const restartOnError = version === present && identity !== 'e';
+  const onError = (error: unknown): void => {
+    if (error instanceof assert.AssertionError) elections.failures.push(error);
+    if (error === databaseDown && restartOnError) elections.restarts++;
+  };
+  const options = { signal: end.signal, onError, ...(restartOnError && { restartOnError }) };
   const campaign = async (): Promise<void> => {
-    // `run` returns after a transfer of the leadership or a failed write; then campaign again.
+    // `run` resolves after a transfer of the leadership; then campaign again.
     while (!end.signal.aborted) {
-      await election.run(lead, { signal: end.signal, onError: () => {} }).catch((error) => {
-        if (error instanceof assert.AssertionError) throw error;
+      await election.run(lead, options).catch((error) => {
+        if (restartOnError || error instanceof assert.AssertionError) throw error;
+        return within(cluster, 500, end.signal);
       });
     }
   };
@@ -112,11 +125,13 @@ export interface Campaigns {
   /** The number of terms with at least one write. */
   readonly writtenTerms: number;
   readonly transfers: number;
+  /** The number of task errors that `restartOnError` handled. */
+  readonly restarts: number;
 }
 
 /**
- * Runs five candidates for one leadership through crashes, partitions and transfers. Checks that guarded writes have
- * ascending tokens, and that one candidate leads at a time, unless leaders are also removed by an operator.
+ * Runs five candidates for one leadership through crashes, partitions, failing tasks and transfers. Checks that guarded
+ * writes have ascending tokens, and that one candidate leads at a time, unless leaders are also removed by an operator.
  */
 export async function contendForLeadership(
   ends: Ends,
@@ -170,6 +185,7 @@ export async function contendForLeadership(
       member.end.abort();
       members[at] = begin(member.identity);
     }
+    if (step % 10 === 9) elections.databaseDownUntil = cluster.now + 3_000;
     await cluster.advance(random.below(4_000));
     elections.assertClean();
   }
@@ -187,5 +203,6 @@ export async function contendForLeadership(
     terms: elections.exclusion.entries,
     writtenTerms: new Set(elections.log).size,
     transfers,
+    restarts: elections.restarts,
   };
 }
