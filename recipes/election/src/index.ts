@@ -12,6 +12,7 @@ export { listJobs } from './jobs/job-list.ts';
 export { type JobPause, pauseJob, resumeJob } from './jobs/job-pause.ts';
 export type { MissedRuns } from './jobs/job-plan.ts';
 export { removeJob } from './jobs/job-removal.ts';
+export type { JobErrorContext } from './jobs/job-reports.ts';
 export type { JobResult, MissReason, RunResult, UnstartedRuns } from './jobs/job-results.ts';
 export type {
   CronRun,

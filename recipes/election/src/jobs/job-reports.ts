@@ -1,35 +1,60 @@
 import { messageOf, warn } from '@lockstep/client/internal';
+import type { Attempt } from './job-record.ts';
 
-type OnError = (error: unknown) => void;
+/** The second argument passed to a job's `onError`. */
+export interface JobErrorContext {
+  /** The job's name. */
+  readonly job: string;
+  /**
+   * The run number. Absent, like `attempt`, if the error is not about a run that has started, as
+   * with a missed run or a failed campaign.
+   */
+  readonly run?: number;
+  readonly attempt?: number;
+  /**
+   * True if the attempt failed and a retry is planned, and false if the failure is final. Absent
+   * for errors that do not end an attempt, such as an OverdueRunError.
+   */
+  readonly willRetry?: boolean;
+}
+
+type OnError = (error: unknown, context: JobErrorContext) => void;
+export type RunDetails = Omit<JobErrorContext, 'job'>;
+
+export function detailsOf({ number, attempt }: Attempt): RunDetails {
+  return { run: number, attempt };
+}
 
 /** Errors can be their own causes. */
 const causesMax = 8;
 
 /** Passes errors to `onError`, or emits warnings. Never throws: a hook must not stop the job. */
 export class JobReports {
+  readonly #name: string;
   readonly #shownName: string;
   readonly #onError: OnError | undefined;
 
   constructor(name: string, onError: OnError | undefined) {
+    this.#name = name;
     this.#shownName = JSON.stringify(name);
     this.#onError = onError;
   }
 
-  error(error: unknown): void {
-    this.#report(error, () =>
+  error(error: unknown, details: RunDetails = {}): void {
+    this.#report(error, details, () =>
       textOf(error).includes(this.#shownName) ? error : this.#named(error),
     );
   }
 
   /** Reports an error of the task. Its warning shows where it was thrown, and its causes. */
-  failure(error: unknown): void {
-    this.#report(error, () => this.#traced(error));
+  failure(error: unknown, details: RunDetails): void {
+    this.#report(error, details, () => this.#traced(error));
   }
 
-  #report(error: unknown, warning: () => unknown): void {
+  #report(error: unknown, details: RunDetails, warning: () => unknown): void {
     const onError = this.#onError;
     if (onError === undefined) return warn(warning());
-    const report = async (): Promise<void> => onError(error);
+    const report = async (): Promise<void> => onError(error, { job: this.#name, ...details });
     report().catch((fault: unknown) => {
       warn(warning());
       if (fault !== error) warn(this.#traced(fault));

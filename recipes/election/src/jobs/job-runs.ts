@@ -20,13 +20,14 @@ import type { Now } from './job-plan.ts';
 import { toleranceMs } from './job-problems.ts';
 import { type Attempt, type End, interrupted, type JobRecord } from './job-record.ts';
 import { encodeJobRecord, recordSuffix } from './job-record-format.ts';
-import { causeTextOf, type JobReports, textOf } from './job-reports.ts';
+import { causeTextOf, detailsOf, type JobReports, type RunDetails, textOf } from './job-reports.ts';
 import { isRun, missedMax, missTexts, overlapText } from './job-results.ts';
 import type { ContextTask } from './job-run.ts';
 import {
   type Call,
   type Change,
   endStep,
+  isRetried,
   type JobRules,
   type JobView,
   nextStep,
@@ -166,14 +167,17 @@ export class JobRuns {
       case 'give up': {
         const times = [new Date(step.run.scheduledAt)];
         const why = keys.record.phase.kind === 'stopped' ? 'its process was stopped' : undefined;
-        this.#reportOnce(new MissedRunError(name, times, true, false, why));
+        const details = { ...detailsOf(step.run), willRetry: false };
+        this.#reportOnce(new MissedRunError(name, times, true, false, why), details);
         return this.#write(step, keys);
       }
       case 'drop retry': {
         const why =
           'the retry is overdue by more than startWithinMs, or the store was restored from a backup';
         const what = `run ${step.run.number} of ${JSON.stringify(name)} will not be retried`;
-        if (await this.#write(step, keys)) this.#reports.error(new Error(`${what}: ${why}`));
+        const details = { ...detailsOf(step.run), willRetry: false };
+        if (await this.#write(step, keys))
+          this.#reports.error(new Error(`${what}: ${why}`), details);
         return;
       }
       case 'pass restore':
@@ -264,10 +268,11 @@ export class JobRuns {
     forgetStop();
     const at = this.#job.client.clock.wall();
     const isDone = called.state === 'succeeded' || called.state === 'done late';
-    if (called.state === 'failed' || called.state === 'done late')
-      this.#reports.failure(called.error);
     const isCleanStop = !isDone && (await this.#isCleanStop(called));
     this.#memory.call = { kind: 'ended', run, end: endOf(called, at), at, isDone, isCleanStop };
+    const willRetry = isRetried(this.#memory.call, this.#job.rules);
+    if (called.state === 'failed' || called.state === 'done late')
+      this.#reports.failure(called.error, { ...detailsOf(run), willRetry });
     return called;
   }
 
@@ -302,7 +307,7 @@ export class JobRuns {
     const around = { client, name, feed: this.#feed, ended: this.#ended };
     if (!(await watchForOverlap(around, { run, over }))) return;
     const what = `run ${run.number} of ${JSON.stringify(name)} lost leadership`;
-    this.#reports.error(new Error(`${what}: ${overlapText}`));
+    this.#reports.error(new Error(`${what}: ${overlapText}`), detailsOf(run));
   }
 
   /** Has no signal, because the end of a run is also recorded after the job was stopped. */
@@ -352,7 +357,8 @@ export class JobRuns {
       const consequence = isBlocking
         ? `no other run can start until it finishes${maxMs === undefined ? '; set maxMs to limit how long a run can take' : ''}`
         : 'it has lost leadership, so it may overlap with other runs';
-      this.#reports.error(new OverdueRunError(name, run.number, runningMs, consequence));
+      const overdue = new OverdueRunError(name, run.number, runningMs, consequence);
+      this.#reports.error(overdue, detailsOf(run));
       if (isLeader) await this.#recordBlocked().catch((error) => this.#reports.error(error));
     }
   }
@@ -376,13 +382,13 @@ export class JobRuns {
     this.#reportOnce(new MissedRunError(this.#job.name, times, false, isCut, why));
   }
 
-  #reportOnce(error: MissedRunError): void {
+  #reportOnce(error: MissedRunError, details?: RunDetails): void {
     // The next leader may have reported the runs while this process was suspended.
     this.#term.assertHeld();
     const last = error.scheduledAt.at(-1)?.getTime();
     if (this.#memory.reportedAt === last) return;
     this.#memory.reportedAt = last;
-    this.#reports.error(error);
+    this.#reports.error(error, details);
   }
 
   #checkClock({ progress }: JobRecord): void {

@@ -120,8 +120,8 @@ export function endStep({ record, call, rules }: JobView): Change | undefined {
     if (at <= phase.retryAt) return undefined;
     return { kind: 'end', run, record: withRetry(record, phase.run, end, at + rules.retryDelayMs) };
   }
-  const isFree = isCleanStop && isFreeStop(run, rules, at);
-  if (isFree || hasRetry(run, rules)) {
+  if (isRetried(call, rules)) {
+    const isFree = isCleanStop && isFreeStop(run, rules, at);
     const counted = isFree ? { ...run, stops: run.stops + 1 } : run;
     return { kind: 'end', run, record: withRetry(record, counted, end, at + rules.retryDelayMs) };
   }
@@ -144,6 +144,12 @@ export function stopStep({ record, rules }: JobView, run: Attempt, at: number): 
   if (phase.run.stops > run.stops || !isFreeStop(run, rules, at)) return undefined;
   const counted = { ...phase, run: { ...run, stops: run.stops + 1 }, hasRetry: true };
   return { kind: 'note stop', run, record: { ...record, phase: counted } };
+}
+
+/** Returns whether another attempt follows a call that has ended. */
+export function isRetried(call: Extract<Call, { kind: 'ended' }>, rules: JobRules): boolean {
+  const { run, at, isDone, isCleanStop } = call;
+  return !isDone && (hasRetry(run, rules) || (isCleanStop && isFreeStop(run, rules, at)));
 }
 
 /** Returns whether a graceful shutdown at this time uses up no retry. */

@@ -20,7 +20,7 @@ import { CronPlan } from './cron-plan.ts';
 import { CronSchedule } from './cron-schedule.ts';
 import { type JobPause, pauseJob, resumeJob } from './job-pause.ts';
 import type { MissedRuns } from './job-plan.ts';
-import { JobReports } from './job-reports.ts';
+import { type JobErrorContext, JobReports } from './job-reports.ts';
 import type { ContextTask } from './job-run.ts';
 import { type Job, type JobMemory, JobRuns } from './job-runs.ts';
 import { type JobStatus, periodicStatusOf } from './job-status.ts';
@@ -103,6 +103,14 @@ export interface CronJobOptions extends JobOptions {
    *   the previous run was interrupted, a single late run does start.
    */
   readonly missed?: MissedRuns | undefined;
+}
+
+interface JobRunOptions extends Pick<RunOptions, 'signal'> {
+  /**
+   * Receives task errors, missed runs and failed campaigns, none of which stop the job. By default,
+   * they are emitted as process warnings that include the job name.
+   */
+  readonly onError?: ((error: unknown, context: JobErrorContext) => void) | undefined;
 }
 
 /** A call of `run`. */
@@ -239,13 +247,11 @@ export class PeriodicJob {
   /**
    * Joins the election and runs the task on schedule while this process is the leader, until
    * {@link stop} is called or the signal aborts. Resolves once any running task has finished.
-   * @param options `onError` also receives task errors and missed runs, which do not affect the
-   * schedule. By default, they are emitted as process warnings that include the job name.
    * @throws InvalidError if `run` is already active.
    * @throws ClosedError if the client is closed.
    * @throws DeniedError if a permission is missing at the start, or stays missing for 30 seconds.
    */
-  async run(given: Omit<RunOptions, 'restart' | 'restartOnError'> = {}): Promise<void> {
+  async run(given: JobRunOptions = {}): Promise<void> {
     const options = checkedOptions('job.run()', given, jobRunRules);
     const { client, name } = this.#job;
     if (this.#active !== undefined) {
