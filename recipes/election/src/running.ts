@@ -4,7 +4,6 @@ import {
   DecodeError,
   DeniedError,
   InvalidError,
-  LeaseLostError,
   pause,
 } from '@lockstep/client';
 import {
@@ -16,7 +15,14 @@ import {
   warn,
 } from '@lockstep/client/internal';
 import { LockLostError } from '@lockstep/locks';
-import { detectLoss, isOutage, RightsGap, Run, whenAborted } from '@lockstep/locks/internal';
+import {
+  detectLoss,
+  isOutage,
+  isStopReason,
+  RightsGap,
+  Run,
+  whenAborted,
+} from '@lockstep/locks/internal';
 import type { Term } from './term.ts';
 
 /**
@@ -263,13 +269,6 @@ async function serveTerm<Value>(
   // Also after a loss: the next campaign would wait for a key that still exists.
   await term.resign();
   return { wasLost, reason, outcome, onlyStopped, metOutage };
-}
-
-/** Returns true if the error is, or is caused by, the reason of the signal. */
-export function isStopReason(error: unknown, { aborted, reason }: AbortSignal): boolean {
-  if (!aborted) return false;
-  if (error instanceof LockLostError || error instanceof LeaseLostError) return true;
-  return error === reason || (error instanceof Error && error.cause === reason);
 }
 
 /** Returns true for errors that a retry cannot fix. */

@@ -32,6 +32,7 @@ export { Run, runsOf } from './reentry.ts';
 export { Refusals } from './refusals.ts';
 export { RightsGap } from './rights-gap.ts';
 export { releasedAfter, withLimit } from './run-task.ts';
+export { isStopReason } from './stop-reason.ts';
 export { TaskLocks } from './task-locks.ts';
 export {
   noDeadline,

@@ -1,7 +1,6 @@
 import { DeadlineError, type LeaseOptions } from '@lockstep/client';
 import { keepOpen, LinkedController } from '@lockstep/client/internal';
-import { Run, runsOf, TaskLocks, withLimit } from '@lockstep/locks/internal';
-import { isStopReason } from '../running.ts';
+import { isStopReason, Run, runsOf, TaskLocks, withLimit } from '@lockstep/locks/internal';
 import type { Term } from '../term.ts';
 import type { ContextTask, JobContext, ScheduledRun } from './job-run.ts';
 

@@ -7,9 +7,8 @@ import {
   pause,
 } from '@lockstep/client';
 import { type LeaseHold, LinkedController, stoppingOf } from '@lockstep/client/internal';
-import { detectLoss, Refusals, whenAborted } from '@lockstep/locks/internal';
+import { detectLoss, isStopReason, Refusals, whenAborted } from '@lockstep/locks/internal';
 import { MissedRunError, OverdueRunError } from '../errors.ts';
-import { isStopReason } from '../running.ts';
 import type { Term } from '../term.ts';
 import { type CallEnd, callTask } from './job-call.ts';
 import { claimsPrefixOf } from './job-claim.ts';
