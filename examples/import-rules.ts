@@ -14,7 +14,14 @@ export const modules: readonly ModuleRule[] = [
       'recipes/reboot-coordinator',
       'reboot: Node alone',
     ],
-    libraries: ['@opentelemetry/api', '@opentelemetry/sdk-metrics', 'ioredis', 'ioredis-mock'],
+    libraries: [
+      '@opentelemetry/api',
+      '@opentelemetry/context-async-hooks',
+      '@opentelemetry/sdk-metrics',
+      '@opentelemetry/sdk-trace-base',
+      'ioredis',
+      'ioredis-mock',
+    ],
     node: ['*'],
   },
 ];

@@ -36,6 +36,9 @@ export const lockChannel: TraceChannel = platform.lockChannel;
 /** The tracing channel `lockstep.wait`, for the outcome and duration of each of these waits. */
 export const waitChannels: TracingChannels = platform.waitChannels;
 
+/** The tracing channel `lockstep.task`, around lock, leader and job tasks. */
+export const taskChannels: TracingChannels = platform.taskChannels;
+
 /**
  * Calls `work` synchronously, outside the caller's async context. Use it to start anything that is
  * shared or outlives the call, which would otherwise be logged and traced as part of one request.

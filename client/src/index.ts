@@ -37,6 +37,7 @@ export type { ClientAuth } from './connection/login.ts';
 export type {
   TraceChannel,
   TracedCall,
+  TracedTask,
   TracedWait,
   TracingChannels,
 } from './connection/trace.ts';

@@ -12,6 +12,7 @@ export const waitChannels: TracingChannels = {
   asyncEnd: noChannel,
   error: noChannel,
 };
+export const taskChannels: TracingChannels = waitChannels;
 
 // Bundlers remove calls of empty functions.
 export function traceCall(): undefined {}

@@ -14,14 +14,16 @@ import {
  *
  *     tracing:lockstep.call:*                          a {@link TracedCall}, the same object each time
  *     tracing:lockstep.wait:*                          a {@link TracedWait}, likewise; of the packages for locks and elections
+ *     tracing:lockstep.task:*                          a {@link TracedTask}, likewise
  *     lockstep.connection                              a ConnectionStatus, on each change
  *     lockstep.watch, lockstep.session                 `{ change, ... }`
  *     lockstep.lock                                    `{ change, queue, behind }`, of the package for locks
  *
- * The first two lines are `tracingChannel('lockstep.call')` and `tracingChannel('lockstep.wait')`.
+ * The first three lines are tracing channels, such as `tracingChannel('lockstep.call')`.
  */
 const callChannels = tracingChannels('lockstep.call');
 export const waitChannels: TracingChannels = tracingChannels('lockstep.wait');
+export const taskChannels: TracingChannels = tracingChannels('lockstep.task');
 
 export const connectionChannel = channel('lockstep.connection');
 export const watchChannel = channel('lockstep.watch');

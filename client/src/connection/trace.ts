@@ -3,10 +3,10 @@
  *
  *     tracingChannel('lockstep.call').asyncEnd.subscribe((call) => console.log(call));
  *
- * The `lockstep.wait` tracing channel publishes a {@link TracedWait}. Both channels pass the same
- * object to all five tracing events and support `bindStore` on `start`. The plain channels
- * `lockstep.connection`, `lockstep.watch`, `lockstep.session` and `lockstep.lock` publish state
- * changes.
+ * The `lockstep.wait` tracing channel publishes a {@link TracedWait}, and `lockstep.task` a
+ * {@link TracedTask}. Each channel passes the same object to all five tracing events and supports
+ * `bindStore` on `start`. The plain channels `lockstep.connection`, `lockstep.watch`,
+ * `lockstep.session` and `lockstep.lock` publish state changes.
  *
  * Messages never contain stored values. They do contain lock keys, and an `error` may mention a
  * key.
@@ -33,6 +33,30 @@ export interface TracedWait {
    * - `failed`: any other error.
    */
   outcome: 'acquired' | 'taken' | 'timeout' | 'aborted' | 'closed' | 'lost' | 'failed' | undefined;
+  error?: unknown;
+}
+
+/** A task passed to a lock's `run` or `tryRun` or to an election's `run`, or one attempt of a job. */
+export interface TracedTask {
+  readonly kind: TracedWait['kind'];
+  readonly name: string;
+  /** The fencing token of the lock or term. */
+  readonly token: number;
+  /** The run number. Like `attempt`, it is set only for jobs. */
+  readonly run?: number | undefined;
+  readonly attempt?: number | undefined;
+  /** In milliseconds. Like {@link outcome}, it is undefined until the task returns or throws. */
+  durationMs: number | undefined;
+  /**
+   * The first of these that applies:
+   * - `timeout`: the task exceeded `maxMs`.
+   * - `lost`: the lock or leadership was lost during the task.
+   * - `aborted`: the task threw its signal's reason, as in a graceful shutdown.
+   * - `failed`: the task threw any other error.
+   * - `succeeded`: the task returned.
+   */
+  outcome: 'timeout' | 'lost' | 'aborted' | 'failed' | 'succeeded' | undefined;
+  /** What the task threw. */
   error?: unknown;
 }
 

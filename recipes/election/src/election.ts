@@ -57,6 +57,7 @@ import {
   type RunOptions,
   runTerms,
   taskOf,
+  tracedWork,
 } from './running.ts';
 import { leaseOptionsIn, ownSession, sharedSession } from './session-use.ts';
 import { Term } from './term.ts';
@@ -285,8 +286,11 @@ export class Election<Value = string> {
     try {
       const work = typeof task === 'function' ? task : taskOf(task);
       const campaign = (call: CampaignOptions): Promise<Term<Value>> => this.#campaign(call, {});
-      const workName = this.#keys.kind === 'job' ? undefined : workUnder([this.name]);
-      await runTerms(this.#client, { campaign, workName }, work, options);
+      // A job names and traces its runs instead of its terms.
+      const isJob = this.#keys.kind === 'job';
+      const workName = isJob ? undefined : workUnder([this.name]);
+      const lead = isJob ? work : tracedWork(this.name, work);
+      await runTerms(this.#client, { campaign, workName }, lead, options);
     } finally {
       this.#isRunning = false;
     }

@@ -21,6 +21,7 @@ import {
   isStopReason,
   RightsGap,
   Run,
+  traceTask,
   whenAborted,
 } from '@lockstep/locks/internal';
 import type { Term } from './term.ts';
@@ -193,6 +194,14 @@ export function taskOf<Value>(callbacks: LeaderCallbacks<Value>): LeaderTask<Val
       await callbacks.onEnded(stop.reason);
     }
   };
+}
+
+export function tracedWork<Value>(name: string, work: LeaderWork<Value>): LeaderWork<Value> {
+  return (term, signal) =>
+    traceTask(
+      () => ({ kind: 'election', name, lock: term, signal }),
+      () => work(term, signal),
+    );
 }
 
 function shortLossesError(cause: unknown): Error {

@@ -34,6 +34,7 @@ export { RightsGap } from './rights-gap.ts';
 export { releasedAfter, withLimit } from './run-task.ts';
 export { isStopReason } from './stop-reason.ts';
 export { TaskLocks } from './task-locks.ts';
+export { traceTask } from './traced-task.ts';
 export {
   noDeadline,
   WaitDeadline,

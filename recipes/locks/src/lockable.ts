@@ -16,6 +16,7 @@ import { runsOf } from './reentry.ts';
 import { type RunLimit, runLimitRules, runTask, type Task } from './run-task.ts';
 import { type LockLeaseOptions, type SessionSource, sessionSource } from './session-source.ts';
 import { TaskLocks } from './task-locks.ts';
+import { tracedKindOf } from './traced-task.ts';
 
 export interface AcquireOptions {
   /** Aborts the wait. */
@@ -167,7 +168,7 @@ export abstract class Lockable<
     const source = TaskLocks.sourceFor(this.session);
     const { signal, timeoutMs, onQueued } = options;
     const claims = this[lockSpecsOf](options);
-    const kind = (claims.length === 1 ? claims[0]?.kind : undefined) ?? 'several';
+    const kind = tracedKindOf(claims);
     const hold = (ownership: Ownership): Held => this.hold(ownership);
     return { client: source.client, source, name, kind, claims, signal, timeoutMs, onQueued, hold };
   }

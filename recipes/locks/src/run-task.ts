@@ -12,6 +12,7 @@ import type { Lock } from './lock.ts';
 import type { LockSpec } from './lock-spec.ts';
 import { Run } from './reentry.ts';
 import { TaskLocks } from './task-locks.ts';
+import { type TaskDetails, tracedKindOf, traceTask } from './traced-task.ts';
 
 export interface RunLimit {
   /**
@@ -46,10 +47,17 @@ export async function runTask<Held extends Lock, Result>(
   const name = (): string => workUnder(claims.map((claim) => claim.name));
   const finish = keepOpen(client, () => run.awaitsCaller(), session, name);
   const kept = TaskLocks.keep(session, lock.keys);
+  const describe = (): TaskDetails => ({
+    kind: tracedKindOf(claims),
+    name: claims.map((claim) => claim.name).join(', '),
+    lock,
+    signal: stop.signal,
+    maxMs,
+  });
   const performing = run.perform(() => {
     // The client may have been closed just after the lock was acquired.
     if (session.endedBy === 'close') session.assertValid();
-    return task(lock, stop.signal);
+    return traceTask(describe, () => task(lock, stop.signal));
   });
   const running = TaskLocks.limit(performing, abort);
   const limit = maxMs === undefined ? undefined : { lock, maxMs, stop, late: lateTask(maxMs) };

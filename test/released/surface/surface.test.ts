@@ -9,7 +9,10 @@ import { publicEntries } from './packages.ts';
 import { releasedSurface, subjects } from './surface.ts';
 
 /** Exports since the last release that are made for users, such as `@lockstep/locks Mutex`. Each is promised for ever. */
-const additions: readonly string[] = ['@lockstep/election JobErrorContext'];
+const additions: readonly string[] = [
+  '@lockstep/client TracedTask',
+  '@lockstep/election JobErrorContext',
+];
 
 const released = releasedSurface();
 const kindOf = (fact: string): string => fact.slice(0, fact.indexOf(' '));

@@ -94,6 +94,12 @@ host-3 is back in rotation on version 1.2
   '15-lock-metrics.js': `2 waits, the longest took at least 0.5 s: true
 1 { kind: 'mutex', name: 'nightly', outcome: 'timeout' }
 `,
+  '16-task-traces.js': `the database is down { job: 'invoices', run: 1, attempt: 1, willRetry: true }
+job { name: 'invoices', run: 1, attempt: 1, outcome: 'failed' }
+mutex > query {}
+job > mutex { name: 'ledger', outcome: 'succeeded' }
+job { name: 'invoices', run: 1, attempt: 2, outcome: 'succeeded' }
+`,
 };
 
 test('every example prints its expected output in plain Node with the built packages', async (t) => {

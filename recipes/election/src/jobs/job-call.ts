@@ -1,6 +1,13 @@
 import { DeadlineError, type LeaseOptions } from '@lockstep/client';
 import { keepOpen, LinkedController } from '@lockstep/client/internal';
-import { isStopReason, Run, runsOf, TaskLocks, withLimit } from '@lockstep/locks/internal';
+import {
+  isStopReason,
+  Run,
+  runsOf,
+  TaskLocks,
+  traceTask,
+  withLimit,
+} from '@lockstep/locks/internal';
 import type { Term } from '../term.ts';
 import type { ContextTask, JobContext, ScheduledRun } from './job-run.ts';
 
@@ -47,7 +54,12 @@ export async function callTask(
   const around = runsOf(client);
   const isCaller = (): boolean => around.some((one) => one.awaitsCaller());
   const finish = keepOpen(client, isCaller, undefined, () => what);
-  const work = (): unknown => Run.awaitPart(() => task(context, { ...run, stop: signal }));
+  const traced = (): unknown =>
+    traceTask(
+      () => ({ kind: 'job', name, run: run.number, attempt, lock: term, signal, maxMs }),
+      () => task(context, { ...run, stop: signal }),
+    );
+  const work = (): unknown => Run.awaitPart(traced);
   // With `worker`, a program that hangs keeps everything.
   const threadMs = keepAlive === 'worker' ? Infinity : (maxMs ?? Infinity);
   const heldMs = keepAlive === 'loop' ? 0 : threadMs;
