@@ -39,7 +39,8 @@ export const platform: Platform = {
 };
 
 function explainBundle(cause: unknown): never {
-  throw new Error(`cannot load the ws package: ${messageOf(cause)}; ${bundleAdvice}`, { cause });
+  const advice = `add a createRequire banner to an ES module bundle, or ${bundleAdvice}`;
+  throw new Error(`cannot load the ws package: ${messageOf(cause)}; ${advice}`, { cause });
 }
 
 export const httpGet: HttpGet = async (url, options) =>

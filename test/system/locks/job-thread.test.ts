@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFile, type PromiseWithChild } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -152,6 +152,36 @@ test('the thread of jobs', async (t) => {
     );
     assert.match(stderr, /--external:lockstep.*serverExternalPackages/);
   });
+
+  await t.test(
+    "is not needed for locks in an ES module bundle with the manual's banner",
+    async (t) => {
+      const folder = mkdtempSync(join(tmpdir(), 'lockstep-bundle-'));
+      t.after(() => rmSync(folder, { recursive: true }));
+      const outfile = join(folder, 'service.mjs');
+      const contents = `import { Client, Election, Mutex } from 'lockstep';
+      const client = new Client({ endpoints: process.env.ENDPOINTS });
+      await new Mutex(client, 'bundle').run(() => console.log('locked'));
+      await (await new Election(client, 'bundle').campaign()).resign();
+      await client.close();`;
+      const runWith = async (js: string): Promise<unknown> => {
+        const stdin = { contents, resolveDir: root };
+        await build({
+          stdin,
+          bundle: true,
+          platform: 'node',
+          format: 'esm',
+          banner: { js },
+          outfile,
+        });
+        return await run(process.execPath, [outfile], options);
+      };
+      const page = readFileSync(join(root, 'docs/reference/locks-and-jobs.md'), 'utf8');
+      const banner = /--banner:js="(.+)"/.exec(page)?.[1] ?? assert.fail('the page has no banner');
+      assert.deepEqual(await runWith(banner), { stdout: 'locked\n', stderr: '' });
+      await assert.rejects(runWith(''), /cannot load the ws package.*add a createRequire banner/);
+    },
+  );
 
   await t.test('is missing with the dial option, which gets no advice on bundles', async () => {
     const { stderr } = await node(`
