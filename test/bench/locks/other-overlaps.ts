@@ -1,11 +1,9 @@
-import { spawnSync } from 'node:child_process';
-import { freePorts } from '../../support/ports.ts';
-import { isListening, Server } from '../../support/server.ts';
 import { startCluster } from '../clusters.ts';
 import { etcd } from '../etcd.ts';
 import { goLocks } from '../go-locks.ts';
 import type { Endpoint, OtherLock } from '../model.ts';
 import type { Options } from '../options.ts';
+import { hasRedis, startRedis } from '../redis.ts';
 import { cutOffHolder, type OverlapFigures } from './overlap.ts';
 
 export interface Overlap extends OverlapFigures {
@@ -39,22 +37,13 @@ async function onEtcd(options: Options, measure: Measure): Promise<void> {
 }
 
 async function onRedis(measure: Measure): Promise<void> {
-  if (spawnSync('redis-server', ['--version']).error !== undefined) {
+  if (!hasRedis()) {
     console.error('bench: Redlock is not measured; on Debian run: apt-get install redis-server');
     return;
   }
-  const [port = 0] = await freePorts(1);
-  const endpoint = { host: '127.0.0.1', port };
-  const flags = ['--bind', endpoint.host, '--port', String(port), '--save', ''];
-  const redis = new Server({
-    name: 'Redis',
-    address: `${endpoint.host}:${port}`,
-    executable: 'redis-server',
-    args: flags,
-    isReady: () => isListening({ port }),
-  });
+  const redis = await startRedis();
+  const [endpoint] = redis.endpoints;
   try {
-    await redis.run();
     const impatient = { library: 'redlock', commandTimeoutMs: 500 } as const;
     await measure('redlock, commandTimeout 500 ms', endpoint, impatient);
     await measure('redlock', endpoint, { library: 'redlock' });
