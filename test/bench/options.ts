@@ -5,7 +5,7 @@ import type { MeasuredSystem, SystemName } from './model.ts';
 export const usage = `npm run bench -- [options]
 
   --members 1|3|5        cluster size to measure (default: 1 and 3; for failover 3 and 5; for
-                         hand-over 3)
+                         hand-over and open-* 3)
   --only PART,...        parts to run (default: all):
                            put, get       as many requests as possible
                            large          puts and gets of 16 KiB, by 100 clients
@@ -21,12 +21,16 @@ export const usage = `npm run bench -- [options]
                            dead-holder    from the death of a holder until the lock is free, beside
                                           an advisory lock if PostgreSQL is installed
                            long-queues    the cost of a permit and of a waiter, among few and many
+                           open-mutex     goodput of one mutex under open-loop load: random arrivals
+                                          that don't wait for earlier requests
+                           open-semaphore the same for a semaphore, with Redis in place of etcd
                            failover       a leader that is killed; restarts in turn
                            frozen         a leader or a follower that is frozen
                            idle           members, a client and an agent that have nothing to do
                            command        from the start of a command to its end, beside etcdctl
   --clients N,...        numbers of clients (default: 1,100,500), or of workers for locks
                          (default: 1,100); large and tls use the last one
+  --rates N,...          for open-*: offered requests per second (default: 50,100,150,200,300,500)
   --system NAME,...      systems to measure, interleaved (default: etcd and lockstep):
                            etcd, lockstep
                            gateway        a Lockstep gateway to an etcd cluster; not for locks
@@ -37,16 +41,17 @@ export const usage = `npm run bench -- [options]
   --keys N               use N keys in turn (default: 10,000)
   --puts-under-way N     for watches: the limit of undelivered puts (default: 1, then 10)
   --seconds S            measure each run for S seconds (default: 5; for few-locks 60)
-  --warm-up S            apply the load for S seconds before measuring steady state (default: 20)
+  --warm-up S            apply the load for S seconds before measuring steady state (default: 20;
+                         for open-* at most 3 at each rate)
   --runs N               runs per row, of which the table shows the median (default: 3; for
-                         hand-over 1)
+                         hand-over and open-* 1)
   --quick                same as --runs 1 --seconds 2 --warm-up 1
   --profile              print CPU profiles of the Lockstep members or the gateway, and of the
                          driver for locks (the results are not comparable)
   --shares               divide the CPU time among client, members, sockets, disk and waking up;
                          needs perf (Debian: linux-perf) and root
   --data-root DIR        parent of the data directories (default: the temporary directory)
-  --json FILE            write all results to this file
+  --json FILE            write all results to this file; npm run bench:chart draws those of open-*
 `;
 
 const parts = [
@@ -63,6 +68,8 @@ const parts = [
   'lock-loss',
   'dead-holder',
   'long-queues',
+  'open-mutex',
+  'open-semaphore',
   'failover',
   'frozen',
   'idle',
@@ -75,10 +82,12 @@ const defaultSystems = ['etcd', 'lockstep'] as const;
 export interface Options {
   readonly members: readonly number[];
   readonly failoverMembers: readonly number[];
-  readonly handOverMembers: readonly number[];
+  /** Like `slowRuns`, for the parts whose runs take long: hand-over and open-loop load. */
+  readonly slowMembers: readonly number[];
   readonly parts: readonly Part[];
   readonly quick: boolean;
   readonly clients: readonly number[] | undefined;
+  readonly rates: readonly number[];
   readonly systems: readonly SystemName[];
   readonly etcd: string;
   readonly executable: string | undefined;
@@ -89,7 +98,7 @@ export interface Options {
   readonly fewLocksSeconds: number;
   readonly warmUpSeconds: number;
   readonly runs: number;
-  readonly handOverRuns: number;
+  readonly slowRuns: number;
   readonly profile: boolean;
   readonly shares: boolean;
   readonly dataRoot: string;
@@ -105,6 +114,7 @@ export function parseOptions(args: readonly string[]): Options {
       members: { type: 'string' },
       only: { type: 'string' },
       clients: { type: 'string' },
+      rates: { type: 'string', default: '50,100,150,200,300,500' },
       system: { type: 'string' },
       etcd: { type: 'string', default: 'etcd' },
       executable: { type: 'string' },
@@ -131,9 +141,10 @@ export function parseOptions(args: readonly string[]): Options {
   return {
     members: sizes.filter((size) => size < 5 || values.members !== undefined),
     failoverMembers: sizes.filter((size) => size > 1),
-    handOverMembers: values.members === undefined ? [3] : sizes,
+    slowMembers: values.members === undefined ? [3] : sizes,
     parts: parts.filter((part) => only.includes(part)),
     clients: values.clients?.split(',').map((count) => whole('--clients', count, 1, 10_000)),
+    rates: values.rates.split(',').map((rate) => whole('--rates', rate, 1, 10_000)),
     systems: (values.system?.split(',') ?? defaultSystems).flatMap((system) =>
       oneOf('--system', system, [...defaultSystems, 'gateway'] as const),
     ),
@@ -147,8 +158,7 @@ export function parseOptions(args: readonly string[]): Options {
     fewLocksSeconds: secondsOr('60'),
     warmUpSeconds: whole('--warm-up', values['warm-up'] ?? (quick ? '1' : '20'), 0, 60),
     runs: whole('--runs', values.runs ?? (quick ? '1' : '3'), 1, 100),
-    // A run takes 16 s for each system, and is the median of 100 hand-overs already.
-    handOverRuns: whole('--runs', values.runs ?? '1', 1, 100),
+    slowRuns: whole('--runs', values.runs ?? '1', 1, 100),
     profile: values.profile,
     shares: values.shares,
     dataRoot: values['data-root'],

@@ -19,6 +19,7 @@ import { lockstep } from './lockstep.ts';
 import { formatRatios, formatShares } from './markdown.ts';
 import { measure } from './measure.ts';
 import type { Cluster, DriverName, MeasuredSystem, Row, Run, Scenario } from './model.ts';
+import { benchOpenLoop, formatSweep } from './open-loop/bench.ts';
 import { isMeasured, type Options, type Part, parseOptions, usage } from './options.ts';
 import { cleanUp, isMemoryFileSystem, removeDirectory, scratchDirectory } from './processes.ts';
 import { driverProfile, formatProfiles, profileInto } from './profile.ts';
@@ -160,7 +161,9 @@ async function main(): Promise<void> {
   for (const scenario of planScenarios(options))
     rows.push(...(await runScenario(scenario, options)));
   const locks = await benchLocks(options);
-  const tables = [locks.text];
+  const sweeps = await benchOpenLoop(options);
+  const failures = [locks, ...sweeps].flatMap((part) => part.failures);
+  const tables = [locks.text, ...sweeps.map(formatSweep)];
   for (const part of options.profile ? [] : options.parts)
     tables.push((await tableParts[part]?.(options)) ?? '');
   const summaries = summarize(rows);
@@ -178,18 +181,17 @@ async function main(): Promise<void> {
   }
   if (options.shares) console.log(`\nCPU time per operation\n${formatShares(rows)}`);
   for (const table of tables) if (table !== '') console.log(`\n${table}`);
-  for (const failure of locks.failures) console.error(`FAILED: ${failure}`);
+  for (const failure of failures) console.error(`FAILED: ${failure}`);
   if (locks.isNoisy || rows.some((row) => row.runs.some((run) => run.isNoisy))) {
     console.log('NOISY: other processes used this machine, so the results are unreliable.');
   }
   if (options.json !== undefined) {
     writeFileSync(
       options.json,
-      `${JSON.stringify({ machine, options, summaries, locks }, null, 2)}\n`,
+      `${JSON.stringify({ machine, options, summaries, locks, sweeps }, null, 2)}\n`,
     );
   }
-  if (locks.failures.length > 0 || rows.some((row) => row.failures.length > 0))
-    process.exitCode = 1;
+  if (failures.length > 0 || rows.some((row) => row.failures.length > 0)) process.exitCode = 1;
 }
 
 process.once('exit', cleanUp);

@@ -65,6 +65,8 @@ function partScenarios(part: Part, clients: Options['clients']): PartScenario[] 
     case 'lock-loss':
     case 'dead-holder':
     case 'long-queues':
+    case 'open-mutex':
+    case 'open-semaphore':
     case 'failover':
     case 'frozen':
     case 'idle':

@@ -49,7 +49,7 @@ export async function benchLocks(options: Options): Promise<LocksReport> {
   const since = { ms: performance.now(), machine: machineCpuSeconds(), own: ownCpuSeconds() };
   const parts = options.profile ? [] : options.parts;
   if (parts.includes('hand-over')) {
-    for (const members of options.handOverMembers) sections.push(await bench.handOver(members));
+    for (const members of options.slowMembers) sections.push(await bench.handOver(members));
   }
   const hasOurs = ours.some(({ system }) => isMeasured(system, options));
   if (parts.includes('lock-loss') && hasOurs) sections.push(await bench.overlap());
@@ -73,11 +73,11 @@ class LocksBench {
   }
 
   async handOver(members: number): Promise<string> {
-    const { quick, handOverRuns, systems } = this.#options;
+    const { quick, slowRuns, systems } = this.#options;
     const count = quick ? quickHandOvers : handOvers;
     const program = systems.includes('etcd') ? goLocks() : undefined;
     const all = program === undefined ? candidates : [goClient, ...ours];
-    const rows = await this.#each(all, members, handOverRuns, (cluster, style) =>
+    const rows = await this.#each(all, members, slowRuns, (cluster, style) =>
       style === 'go client'
         ? goHandOver(program ?? '', cluster.endpoints, count)
         : handOver(cluster, style, count),
