@@ -1,11 +1,11 @@
 import type { Client, LeaseInfo } from '@lockstep/client';
 import { follow, type KeySource, pause, systemClock } from '@lockstep/client/internal';
 import { emptyBytes, type LeaseId } from '@lockstep/client/protocol';
+import { LockQueues } from '@lockstep/locks/internal/lock-queues';
 import type { QueueId } from '@lockstep/locks/internal/name';
 import { selectorOf } from '../keys/key-range.ts';
 import type { CurrentUser } from '../login/current-user.ts';
 import { failureText } from '../page/wording.ts';
-import { LockQueues } from './lock-queues.ts';
 import { type LockState, lockStateOf, recipes } from './lock-state.ts';
 
 /** Maximum number of locks to read. Other locks are only counted. */

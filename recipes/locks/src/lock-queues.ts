@@ -1,8 +1,9 @@
+/** A separate entry point, so that the console can list locks without loading their implementation. */
 import type { KeyValue, WatchEvent } from '@lockstep/client';
 import { jobOfKey } from '@lockstep/client/internal';
-import type { WireBytes } from '@lockstep/client/protocol';
-import { type QueueId, queueOfEntry } from '@lockstep/locks/internal/name';
+import { type QueueId, queueOfEntry } from './name.ts';
 
+type WireBytes = KeyValue['wireKey'];
 type Named = readonly [name: string, entries: ReadonlyMap<WireBytes, string | undefined>];
 
 /** Finds the locks, semaphores and elections by the keys of their clients, and the jobs also by their records. */
