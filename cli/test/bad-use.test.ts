@@ -297,7 +297,10 @@ const invalidArguments: Readonly<Record<string, readonly BadUse[]>> = {
     ['a x -w json -- true', /--output json cannot be used with a command/],
   ],
   inspect: [
-    ['', /^Usage: lockstep inspect [\s\S]*lock <name> +show a lock's holder and waiters/],
+    [
+      '',
+      /^Usage: lockstep inspect [\s\S]*lock \[name\] +list active locks, or show a lock's holder and waiters/,
+    ],
     ['foo', /unknown command 'foo'\n {2}valid commands are lock, rwlock, semaphore, election/],
   ],
   jobs: [
@@ -329,7 +332,6 @@ const invalidArguments: Readonly<Record<string, readonly BadUse[]>> = {
     ],
   ],
   'inspect lock': [
-    ['', "missing required argument 'name'"],
     ['a b', 'lock takes at most 1 argument; got 2'],
     ["''", 'the name "" is empty'],
   ],

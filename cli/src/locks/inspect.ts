@@ -17,16 +17,22 @@ export const inspect = group({
     'Shows who holds a lock, a semaphore permit or leadership, and who is waiting for it.',
   verbs: [
     verb({
-      usage: 'lock <name>',
-      summary: "show a lock's holder and waiters",
+      usage: 'lock [name]',
+      summary: "list active locks, or show a lock's holder and waiters",
       description:
         'Prints the lock holder with its fencing token and lease, followed by the waiters in ' +
-        'queue order.',
+        'queue order. Without a name, lists the active locks, semaphores and elections that you ' +
+        'have permission to read.',
       examples: `
+lockstep inspect lock
 lockstep inspect lock nightly
 lockstep inspect lock nightly --output table`,
       table: true,
       async run(context, { name }) {
+        if (name === undefined) {
+          const { listActiveLocks } = await import('./active-locks.ts');
+          return withClient(context, (client) => listActiveLocks(context, client));
+        }
         const { checkedName } = await import('@lockstep/locks/internal/name');
         const { inspectMutex } = await import('@lockstep/locks');
         checkedName(name);
