@@ -1,8 +1,6 @@
-import { join } from 'node:path';
-import { builtCheckout } from '../released/built-checkout.ts';
 import { builtCommand } from '../support/built-command.ts';
 import type { System } from './clusters.ts';
-import { comparedRelease } from './compared-release.ts';
+import { comparedCommand } from './compared-release.ts';
 import { etcd } from './etcd.ts';
 import { lockstep, lockstepProgram } from './lockstep.ts';
 import { isMeasured, type Options } from './options.ts';
@@ -21,10 +19,10 @@ export async function comparedSystems(options: Options): Promise<ComparedSystem[
     system: lockstep([], command),
     client: lockstepProgram([], command),
   });
-  const released = options.released ? await builtCheckout(comparedRelease) : '';
+  const released = options.released ? await comparedCommand() : '';
   const all: ComparedSystem[] = [
     { name: 'etcd', system: etcd(options.etcd), client: [`${options.etcd}ctl`] },
-    ours('released', join(released, 'cli/bin/lockstep.js')),
+    ours('released', released),
     ours('lockstep', builtCommand),
   ];
   return all.filter(({ name }) => isMeasured(name, options));

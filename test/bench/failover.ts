@@ -1,9 +1,8 @@
 /** Measures for how long writes stop when the leader is killed or frozen, and when all members restart in turn. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '@lockstep/client';
-import { versionOf } from '../released/version.ts';
 import { type System, startCluster } from './clusters.ts';
-import { comparedRelease } from './compared-release.ts';
+import { comparedLibraries } from './compared-release.ts';
 import { comparedSystems } from './compared-systems.ts';
 import type { Cluster, Endpoint } from './model.ts';
 import type { Options } from './options.ts';
@@ -75,7 +74,7 @@ async function measure(
   if (event === 'freeze a follower') addresses.reverse();
   const client =
     by === 'library'
-      ? new (isReleased ? (await versionOf(comparedRelease)).client.Client : Client)({
+      ? new (isReleased ? (await comparedLibraries()).client.Client : Client)({
           endpoints: addresses,
           callTimeoutMs: goneMsMax,
         })

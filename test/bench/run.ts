@@ -4,10 +4,9 @@ import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { arch, cpus, release, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { commandOf } from '../released/build.ts';
 import { type System, startCluster } from './clusters.ts';
 import { benchCommand } from './command.ts';
-import { comparedRelease } from './compared-release.ts';
+import { comparedCommand } from './compared-release.ts';
 import { delayProgram } from './delay-proxy.ts';
 import { etcd } from './etcd.ts';
 import { benchFailover, benchFrozen } from './failover.ts';
@@ -92,7 +91,7 @@ async function startMeasured(
     const made = { withTls: tls, nodeArguments };
     return asOneCluster(await startWithGateway(etcd(program), members, dataRoot, made));
   }
-  const command = system === 'released' ? await commandOf(comparedRelease) : undefined;
+  const command = system === 'released' ? await comparedCommand() : undefined;
   const systems: Readonly<Record<typeof system, System>> = {
     etcd: etcd(program),
     lockstep: lockstep(nodeArguments),

@@ -1,7 +1,6 @@
 import * as client from '@lockstep/client';
 import * as locks from '@lockstep/locks';
-import { versionOf } from '../../released/version.ts';
-import { comparedRelease } from '../compared-release.ts';
+import { comparedLibraries } from '../compared-release.ts';
 import type { LockClient, LockClientOptions } from './lock-client.ts';
 
 interface Libraries {
@@ -10,7 +9,7 @@ interface Libraries {
 }
 
 export async function openReleasedLocks(options: LockClientOptions): Promise<LockClient> {
-  return openLockstepLocks(options, await versionOf(comparedRelease));
+  return openLockstepLocks(options, await comparedLibraries());
 }
 
 /** Uses the client library as an application does: one session, and a mutex for each name. */

@@ -1,6 +1,5 @@
-import { commandOf } from '../../released/build.ts';
 import { type System, startCluster } from '../clusters.ts';
-import { comparedRelease } from '../compared-release.ts';
+import { comparedCommand } from '../compared-release.ts';
 import { etcd } from '../etcd.ts';
 import { goHandOver, goLocks } from '../go-locks.ts';
 import { lockstep } from '../lockstep.ts';
@@ -175,7 +174,7 @@ class LocksBench {
     members: number,
     measure: (cluster: Cluster) => Promise<void>,
   ): Promise<void> {
-    const command = system === 'released' ? await commandOf(comparedRelease) : undefined;
+    const command = system === 'released' ? await comparedCommand() : undefined;
     const systems: Readonly<Record<CandidateSystem, System>> = {
       etcd: etcd(this.#options.etcd),
       lockstep: lockstep([]),

@@ -1,8 +1,7 @@
 import * as client from '@lockstep/client';
 import * as locks from '@lockstep/locks';
-import { versionOf } from '../../released/version.ts';
 import { TcpProxy } from '../../support/tcp-proxy.ts';
-import { comparedRelease } from '../compared-release.ts';
+import { comparedLibraries } from '../compared-release.ts';
 import type { Cluster, LockStyle } from '../model.ts';
 import { cpuSeconds } from '../processes.ts';
 
@@ -29,7 +28,7 @@ const rows = [
 
 /** Measures acquisitions that are all requested at once, with their releases. */
 export async function longQueues(cluster: Cluster, style: LockStyle): Promise<QueueCost[]> {
-  const used = style === 'mutex' ? { client, locks } : await versionOf(comparedRelease);
+  const used = style === 'mutex' ? { client, locks } : await comparedLibraries();
   const [{ host, port }] = cluster.endpoints;
   const proxy = await TcpProxy.start(`${host}:${port}`);
   const options = { endpoints: proxy.address, learnEndpoints: false, callTimeoutMs: 120_000 };

@@ -1,8 +1,7 @@
 /** A client process of the open-loop benchmark. ../go-open-loop.go does the same with etcd's Go client. */
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { versionOf } from '../../released/version.ts';
-import { comparedRelease } from '../compared-release.ts';
+import { comparedLibraries } from '../compared-release.ts';
 import type { ClientSetup, Outcome } from './load.ts';
 
 const name = 'bench/open-loop';
@@ -14,7 +13,7 @@ async function connectToLockstep(setup: ClientSetup): Promise<Request> {
   const { library, address, kind, limit, timeoutMs } = setup;
   const { client, locks } =
     library === 'released'
-      ? await versionOf(comparedRelease)
+      ? await comparedLibraries()
       : { client: await import('@lockstep/client'), locks: await import('@lockstep/locks') };
   const connection = new client.Client({ endpoints: address, learnEndpoints: false });
   await connection.get(name);
