@@ -20,6 +20,7 @@ import { measure } from './measure.ts';
 import type { Cluster, DriverName, MeasuredSystem, Row, Run, Scenario } from './model.ts';
 import { benchOpenLoop, formatSweep } from './open-loop/bench.ts';
 import { isMeasured, type Options, type Part, parseOptions, usage } from './options.ts';
+import { formatPairs } from './pairs.ts';
 import { cleanUp, isMemoryFileSystem, removeDirectory, scratchDirectory } from './processes.ts';
 import { driverProfile, formatProfiles, profileInto } from './profile.ts';
 import { describe, planScenarios } from './scenarios.ts';
@@ -138,8 +139,10 @@ async function addRun(row: Row, turn: number, options: Options): Promise<void> {
 async function runScenario(scenario: Scenario, options: Options): Promise<Row[]> {
   const rows = planRows(scenario, options);
   for (let turn = 1; turn <= options.runs; turn++) {
+    // Alternates the order, so that no system always runs first.
+    const order = turn % 2 === 1 ? rows : rows.toReversed();
     if (scenario.rate > 0) await Promise.all(rows.map((row) => addRun(row, turn, options)));
-    else for (const row of rows) await addRun(row, turn, options);
+    else for (const row of order) await addRun(row, turn, options);
   }
   return rows;
 }
@@ -162,7 +165,7 @@ async function main(): Promise<void> {
   const locks = await benchLocks(options);
   const sweeps = await benchOpenLoop(options);
   const failures = [locks, ...sweeps].flatMap((part) => part.failures);
-  const tables = [locks.text, ...sweeps.map(formatSweep)];
+  const tables = [formatPairs(rows), locks.text, ...sweeps.map(formatSweep)];
   for (const part of options.profile ? [] : options.parts)
     tables.push((await tableParts[part]?.(options)) ?? '');
   const summaries = summarize(rows);

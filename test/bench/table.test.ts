@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { formatRatios } from './markdown.ts';
-import type { DriverName, Row, Run, Scenario, SystemName } from './model.ts';
+import type { DriverName, MeasuredSystem, Row, Run, Scenario, SystemName } from './model.ts';
+import { formatPairs } from './pairs.ts';
 import { formatTable, summarize } from './table.ts';
 
 const scenario: Scenario = {
@@ -33,7 +34,7 @@ function run(operationsPerSecond: number, isVoid = false, isNoisy = false): Run 
   };
 }
 
-function row(system: SystemName, runs: Run[], driver: DriverName = 'frames'): Row {
+function row(system: MeasuredSystem, runs: Run[], driver: DriverName = 'frames'): Row {
   return { scenario, system, load: { driver, putsUnderWay: 0 }, runs, failures: [] };
 }
 
@@ -44,6 +45,16 @@ test('the ratio compares medians with the best row of etcd', () => {
     row('etcd', [run(150)], 'grpc'),
   ];
   assert.equal(summarize(rows)[1]?.ratio, 2);
+});
+
+test('paired runs are compared round by round, unless one has failed', () => {
+  const current = row('lockstep', [run(200), run(400), run(500)]);
+  const released = row('released', [run(100), run(800), run(250)]);
+  assert.match(
+    formatPairs([current, released]),
+    /client CPU µs per operation \| 2000 \| 1250 \| 0.50 \| 0.50 2.00 0.50 /,
+  );
+  assert.equal(formatPairs([current, { ...released, failures: ['no leader'] }]), '');
 });
 
 test('a watch row is divided by the row of etcd with as many puts under way', () => {
