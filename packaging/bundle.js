@@ -28,11 +28,26 @@ export async function bundle(options) {
   return outputFiles;
 }
 
+/**
+ * Importing `node:http` from an ES module evaluates all of its exports. On Node 24, they include a WebSocket client that
+ * loads undici, which costs several MiB. `require` leaves unused exports alone.
+ */
+const requireHttp = {
+  name: 'require-http',
+  setup({ onResolve, onLoad }) {
+    onResolve({ filter: /^node:http$/ }, ({ path }) => ({ path, namespace: 'required' }));
+    onLoad({ filter: /^/, namespace: 'required' }, () => ({
+      contents: `import { createRequire } from 'node:module';
+        module.exports = createRequire(process.execPath)('node:http');`,
+    }));
+  },
+};
+
 /** Writes the files of {@link bundle} into a folder of their own. */
 export async function writeBundle(options) {
   const { outdir, entryPoints } = options;
   const entries = Object.keys(entryPoints).map((name) => join(outdir, `${name}.js`));
-  await replaceBundle(outdir, await bundle(options), entries);
+  await replaceBundle(outdir, await bundle({ plugins: [requireHttp], ...options }), entries);
 }
 
 /** Replaces the bundle in `outdir` without disturbing the programs that run from it. */
