@@ -12,6 +12,7 @@ import { optimiseEarly } from './early-optimisation.ts';
 import { managedHostOf } from './managed-host.ts';
 import { type MemberOptions, readConfig } from './member-config.ts';
 import { createSelfSigned } from './self-signed.ts';
+import { limitYoungGeneration } from './young-generation.ts';
 
 const stopMsMax = 15_000;
 /** As in etcd, systemd waits at most this long for a leader: the first member of a new cluster finds none. */
@@ -20,6 +21,7 @@ const leaderMsMax = 5_000;
 /** Runs a member or a gateway until a signal arrives or it fails, or only checks its start. */
 export async function runServer({ io }: Context, options: MemberOptions): Promise<Answer | number> {
   io.dropUnwritable();
+  limitYoungGeneration();
   const given = await readConfig(io, options);
   for (const warning of given.warnings) warn(io, warning);
   const isCheck = options.check === true;
