@@ -71,12 +71,13 @@ export class PermitWatch {
   }
 
   release(): void {
-    // Deferred, so that closing the watch doesn't delay the new holder.
-    this.#client.clock.after(0, () => {
+    const closeIfUnused = (): void => {
       if (--this.#users > 0) return;
       this.#following?.abort();
       PermitWatch.#ofClients.get(this.#client)?.delete(this.#name);
-    });
+    };
+    // Deferred, so that closing the watch doesn't delay the new holder.
+    inBackground(() => this.#client.clock.after(0, closeIfUnused));
   }
 
   /** May be stale. */

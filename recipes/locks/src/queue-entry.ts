@@ -14,6 +14,7 @@ import {
   TooLargeError,
 } from '@lockstep/client';
 import {
+  inBackground,
   lockChannel,
   messageOf,
   Turns,
@@ -419,7 +420,7 @@ function runLater(
   // A pending timer would keep the process alive.
   const forget = whenAborted(session.lost, () => cancel());
   if (ms === 0) attempt();
-  else cancel = session.client.clock.after(ms, attempt);
+  else cancel = inBackground(() => session.client.clock.after(ms, attempt));
 }
 
 /** Reports the begin and the end of a wait on the diagnostics channel `lockstep.lock`. */

@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { type TestContext, test } from 'node:test';
 import { Client, type Clock, LiveCache } from '@lockstep/client';
 import { inBackground } from '@lockstep/client/internal';
-import { Mutex } from '@lockstep/locks';
+import { AllOf, Mutex, Semaphore } from '@lockstep/locks';
 import { systemClock } from '../../../client/src/clock.ts';
 import { until } from '../../support/processes.ts';
 import { startCluster } from '../../support/real-cluster.ts';
@@ -103,6 +103,27 @@ test('callbacks do not run in the context that opened the connection, lock or ca
     await Promise.all([once(lock.lost, 'abort'), client.delete(lock.key)]);
   });
   await seen.assertBackground('auth', 'change', 'lock lost');
+});
+
+test("a semaphore's shared watch and the retry of a failed release have no context", async (t) => {
+  const { endpoints } = await startCluster(t, 1);
+  const seen = new Contexts(t);
+  const client = new Client({ endpoints });
+  t.after(() => client.close({ drainMs: 0 }));
+  const semaphore = new Semaphore(client, 'a', { limit: 0 });
+  const both = new AllOf([semaphore, new Mutex(client, 'b')]);
+  const waiting = request.run('first', () => both.acquire());
+  await seen.assertBackground('end watch.create');
+  await semaphore.resize(1);
+  const lock = await waiting;
+  await seen.assertBackground('start watch.cancel');
+  let attempts = 0;
+  t.mock.method(client, 'txn', async () => {
+    seen.note(`release ${++attempts}`);
+    throw new Error('no response');
+  });
+  await request.run('first', () => lock.release());
+  await seen.assertBackground('release 3');
 });
 
 test('a context that background work enters does not reach other background work', () => {
