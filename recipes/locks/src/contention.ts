@@ -12,8 +12,8 @@ export interface LockContention {
   readonly shedding: Shedding;
   /** The latest description of the holder, and when it was read. */
   holder?: { readonly text: string; readonly at: number };
-  /** True while a read of the queue is in flight. */
-  isSampling?: boolean;
+  /** When the queue may be sampled again. Infinity while a sample is in flight. */
+  nextSampleAt: number;
 }
 
 export class Contention {
@@ -38,7 +38,10 @@ export class Contention {
   }
 
   track({ lock }: LockSpec): LockContention {
-    const tracked = this.#locks.get(lock) ?? { shedding: new Shedding(this.#clock) };
+    const tracked = this.#locks.get(lock) ?? {
+      shedding: new Shedding(this.#clock),
+      nextSampleAt: -Infinity,
+    };
     this.#locks.delete(lock);
     this.#locks.set(lock, tracked);
     if (this.#locks.size > locksMax) this.#locks.delete(this.#locks.keys().next().value ?? '');

@@ -15,7 +15,7 @@ const idleShareMax = 0.25;
 /** How long an observation applies. */
 const memoryMs = 5_000;
 /** The length of the shedding window, in write latencies. */
-const windowWrites = 8;
+const windowWrites = 10;
 /** About one waiter in 20 (e^3) stays until the end of the window. */
 const decay = 3;
 const abortsCompared = 4;
@@ -64,11 +64,19 @@ export class Shedding {
     return agree ? shortest : Infinity;
   }
 
-  /** Returns how early a waiter with this time limit should leave, or 0 if it should stay. */
-  pickLeadMs(limitMs: number): number {
+  /**
+   * Returns how early a waiter should leave, or 0 if it should stay.
+   * @param limitMs how long it waits in total.
+   * @param leftMs how much of that remains.
+   */
+  pickLeadMs(limitMs: number, leftMs: number): number {
     if (!this.#isRecent(this.#collapsedAt)) return 0;
-    const share = Math.max(0, 1 + Math.log(this.#clock.random()) / decay);
-    return share * Math.min(this.windowMs, limitMs / 2);
+    const windowMs = Math.min(this.windowMs, limitMs / 2);
+    const leadMs = windowMs * (1 + Math.log(this.#clock.random()) / decay);
+    // Leaving on common ticks of the wall clock lets members batch the removals of all clients.
+    const tickMs = 2 ** Math.floor(Math.log2(Math.max(1, windowMs / 2)));
+    const endsAt = this.#clock.wall() + leftMs;
+    return Math.max(0, endsAt - Math.ceil((endsAt - leadMs) / tickMs) * tickMs);
   }
 
   #isRecent(at: number): boolean {

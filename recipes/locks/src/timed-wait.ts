@@ -11,6 +11,8 @@ export const shed: Error = new Error('the lock request was shed because the lock
 
 /** How long before the timeout the holder is looked up, so that the error needn't wait for it. */
 const lookupLeadMs = 250;
+/** Every member has to sort the queue for a sample, so most removals under overload take none. */
+const sampleIntervalMs = 40;
 
 interface TimedRequest {
   readonly client: Client;
@@ -81,7 +83,12 @@ export class TimedWait {
     const { clock } = this.#client;
     this.#contention.charge();
     if (this.#signal?.aborted) lock?.shedding.recordAbort(clock.now() - this.#beganAt);
-    if (!blocker || !lock || lock.isSampling || blocker.entry.session.lost.aborted) {
+    if (
+      !blocker ||
+      !lock ||
+      clock.now() < lock.nextSampleAt ||
+      blocker.entry.session.lost.aborted
+    ) {
       abandon(entries);
       return;
     }
@@ -104,7 +111,7 @@ export class TimedWait {
     const { claim, entry } = blocker;
     const lock = this.#contention.track(claim);
     const freshAfter = Math.max(this.#beganAt, this.#client.clock.now() - 1_000);
-    if (lock.isSampling || (lock.holder?.at ?? -Infinity) > freshAfter) return;
+    if (lock.nextSampleAt === Infinity || (lock.holder?.at ?? -Infinity) > freshAfter) return;
     this.#contention.charge();
     // If the read fails, the timeout just doesn't name the holder.
     this.#sample(lock, claim, [oldestKeys(claim, entry)], signal).catch(() => {});
@@ -119,14 +126,14 @@ export class TimedWait {
   ): Promise<readonly (readonly KeyValue[])[]> {
     const { clock } = this.#client;
     const at = clock.now();
-    lock.isSampling = true;
+    lock.nextSampleAt = Infinity;
     try {
       const { results } = await this.#client.txn({ success }, { signal });
       const text = describeHolder(claim, results[0] ?? [], clock.wall());
       if (text !== undefined) lock.holder = { text, at };
       return results;
     } finally {
-      lock.isSampling = false;
+      lock.nextSampleAt = at + sampleIntervalMs;
     }
   }
 
@@ -138,7 +145,11 @@ export class TimedWait {
     const windowMs = Math.max(0, ...known.map((one) => one.windowMs));
     // Decide late, because the collapse may begin during this wait.
     this.#at(shortlyBefore(limitMs, windowMs), () => {
-      const leadMs = Math.max(0, ...this.#sheddings().map((one) => one.pickLeadMs(limitMs)));
+      const leftMs = this.#beganAt + limitMs - this.#client.clock.now();
+      const leadMs = Math.max(
+        0,
+        ...this.#sheddings().map((one) => one.pickLeadMs(limitMs, leftMs)),
+      );
       if (leadMs === 0) return;
       this.#at(limitMs - leadMs, () => {
         if (this.#entries.length > 0 && this.#firstBlocked() === undefined) return;
