@@ -54,8 +54,9 @@ export async function waitForLock<Held>(request: LockRequest<Held>): Promise<Hel
     try {
       if (admission.turn !== undefined) {
         deadline.queued();
-        timed?.queued(deadline);
+        timed?.heldBack(deadline);
         await Promise.race([admission.turn, deadline.untilEnded()]);
+        timed?.admitted();
       }
       const session = deadline.openSession(source) ?? (await deadline.currentSession(source));
       const entries = await takeInTurn(request, session, deadline, timed);
@@ -69,7 +70,7 @@ export async function waitForLock<Held>(request: LockRequest<Held>): Promise<Hel
       const outlastsOutage = hasTime && signal?.aborted !== true;
       if (!isRepeated(error, source, outlastsOutage)) throw withCallerStack(explain(error), signal);
     } finally {
-      admission.leave();
+      admission.leave(lock !== undefined);
       timed?.stop();
       deadline.stop(lock !== undefined);
     }

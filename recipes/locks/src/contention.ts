@@ -37,6 +37,14 @@ export class Contention {
     return this.#locks.get(lock);
   }
 
+  sheddings(claims: readonly LockSpec[]): readonly Shedding[] {
+    return claims.flatMap((claim) => this.find(claim)?.shedding ?? []);
+  }
+
+  activeShedding(claims: readonly LockSpec[]): Shedding | undefined {
+    return this.sheddings(claims).find(({ isActive }) => isActive);
+  }
+
   track({ lock }: LockSpec): LockContention {
     const tracked = this.#locks.get(lock) ?? {
       shedding: new Shedding(this.#clock),

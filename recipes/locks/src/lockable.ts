@@ -23,6 +23,7 @@ export interface AcquireOptions {
   readonly signal?: AbortSignal | undefined;
   /**
    * The maximum time to wait, in milliseconds. By default, waits for as long as the session lasts.
+   * If the lock is overloaded, a waiter may give up its place shortly before it times out.
    */
   readonly timeoutMs?: number | undefined;
   /**

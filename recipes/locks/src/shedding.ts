@@ -64,15 +64,15 @@ export class Shedding {
     return agree ? shortest : Infinity;
   }
 
-  /**
-   * Returns how early a waiter should leave, or 0 if it should stay.
-   * @param limitMs how long it waits in total.
-   * @param leftMs how much of that remains.
-   */
-  pickLeadMs(limitMs: number, leftMs: number): number {
-    if (!this.#isRecent(this.#collapsedAt)) return 0;
-    const windowMs = Math.min(this.windowMs, limitMs / 2);
+  get isActive(): boolean {
+    return this.#isRecent(this.#collapsedAt);
+  }
+
+  /** Returns how early a queued waiter with `leftMs` to go should leave, or 0 if it should stay. */
+  pickLeadMs(windowMs: number, leftMs: number): number {
     const leadMs = windowMs * (1 + Math.log(this.#clock.random()) / decay);
+    // A window that a short timeout has cut has no room for rounding.
+    if (windowMs < this.windowMs) return Math.max(0, leadMs);
     // Leaving on common ticks of the wall clock lets members batch the removals of all clients.
     const tickMs = 2 ** Math.floor(Math.log2(Math.max(1, windowMs / 2)));
     const endsAt = this.#clock.wall() + leftMs;

@@ -36,6 +36,7 @@ export class TimedWait {
   readonly #contention: Contention;
   readonly #timers: (() => void)[] = [];
   #deadline: WaitDeadline | undefined;
+  #admittedAfterMs = 0;
   #entries: readonly QueueEntry[] = [];
   /** The entries whose turn has come, in that order. */
   #unblocked: QueueEntry[] = [];
@@ -49,8 +50,18 @@ export class TimedWait {
     this.#contention = Contention.of(client);
   }
 
-  /** @param entries one for each claim, or none while the request waits inside the process. */
-  queued(deadline: WaitDeadline, entries: readonly QueueEntry[] = []): void {
+  /** Notes that the request waits inside the process until it is {@link admitted}. */
+  heldBack(deadline: WaitDeadline): void {
+    this.#admittedAfterMs = Infinity;
+    this.queued(deadline, []);
+  }
+
+  admitted(): void {
+    this.#admittedAfterMs = this.#client.clock.now() - this.#beganAt;
+  }
+
+  /** @param entries one for each claim. */
+  queued(deadline: WaitDeadline, entries: readonly QueueEntry[]): void {
     this.#entries = entries;
     this.#unblocked = [];
     if (this.#deadline === deadline) return;
@@ -64,6 +75,7 @@ export class TimedWait {
   }
 
   stop(): void {
+    this.#admittedAfterMs = 0;
     for (const cancel of this.#timers.splice(0)) cancel();
   }
 
@@ -139,28 +151,32 @@ export class TimedWait {
 
   #planShedding(deadline: WaitDeadline): void {
     const signal = this.#signal;
-    const known = this.#sheddings();
+    const known = this.#contention.sheddings(this.#claims);
     const aborts = signal === undefined ? [] : known.map((one) => one.predictAbortMs(signal));
     const limitMs = Math.min(this.#timeoutMs, ...aborts);
     const windowMs = Math.max(0, ...known.map((one) => one.windowMs));
     // Decide late, because the collapse may begin during this wait.
     this.#at(shortlyBefore(limitMs, windowMs), () => {
-      const leftMs = this.#beganAt + limitMs - this.#client.clock.now();
-      const leadMs = Math.max(
-        0,
-        ...this.#sheddings().map((one) => one.pickLeadMs(limitMs, leftMs)),
-      );
-      if (leadMs === 0) return;
-      this.#at(limitMs - leadMs, () => {
-        if (this.#entries.length > 0 && this.#firstBlocked() === undefined) return;
-        this.rejoinAt = limitMs < this.#timeoutMs ? this.#beganAt + limitMs + windowMs : Infinity;
-        deadline.end(shed);
-      });
+      const shedding = this.#contention.activeShedding(this.#claims);
+      if (shedding !== undefined) this.#shedBefore(limitMs, shedding, deadline);
     });
   }
 
-  #sheddings(): readonly Shedding[] {
-    return this.#claims.flatMap((claim) => this.#contention.find(claim)?.shedding ?? []);
+  #shedBefore(limitMs: number, shedding: Shedding, deadline: WaitDeadline): void {
+    const windowMs = Math.min(shedding.windowMs, limitMs / 2);
+    const endsAt = this.#beganAt + limitMs;
+    const leave = (): void => {
+      if (this.#entries.length > 0 && this.#firstBlocked() === undefined) return;
+      this.rejoinAt = limitMs < this.#timeoutMs ? endsAt + shedding.windowMs : Infinity;
+      deadline.end(shed);
+    };
+    this.#at(limitMs - windowMs, () => {
+      if (this.#admittedAfterMs === Infinity) return leave();
+      // Waiters that were held back this long have already been thinned out.
+      if (this.#admittedAfterMs > Math.max(0, limitMs - 2 * windowMs)) return;
+      const leadMs = shedding.pickLeadMs(windowMs, endsAt - this.#client.clock.now());
+      if (leadMs > 0) this.#at(limitMs - leadMs, leave);
+    });
   }
 
   #firstBlocked(): QueueEntry | undefined {

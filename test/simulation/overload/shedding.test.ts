@@ -1,4 +1,3 @@
-/** Requests that load shedding must leave alone. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Mutex, Semaphore } from '@lockstep/locks';
@@ -9,17 +8,25 @@ import { kinds, methods } from './workloads.ts';
 const timeoutMs = 200;
 
 /** Overloads a mutex from one client, and returns that client's mutex. */
-async function overloaded(cluster, method) {
+async function overloaded(cluster, method, perSecond = 350, options = {}) {
   let mutex: Mutex;
   const request = (locks, client) => {
     mutex = new locks.Mutex(client, 'hot');
     return { lock: mutex, weight: 1 };
   };
   const kind = { ...kinds.mutex, request };
-  const loop = new OpenLoop(cluster, { kind, method, taskMs: 1, timeoutMs, clients: 1, seed: 1 });
-  const keepLoading = () => loop.run({ ms: 1_000, perSecond: 350 });
+  const loop = new OpenLoop(cluster, {
+    kind,
+    method,
+    taskMs: 1,
+    timeoutMs,
+    clients: 1,
+    seed: 1,
+    ...options,
+  });
+  const keepLoading = () => loop.run({ ms: 1_000, perSecond });
   await keepLoading();
-  return { mutex, keepLoading };
+  return { mutex, loop, keepLoading };
 }
 
 async function assertGrantedAtLastMoment(cluster, lock, handoverMs) {
@@ -68,4 +75,39 @@ test('patient requests get the lock while the signals of others time out', async
   const [newSignal, ...others] = await cluster.advanceUntil(Promise.all(waits));
   assert.ok(newSignal < 3 * timeoutMs, 'it rejoins the queue at most once');
   for (const ms of others) assert.ok(ms < 1.5 * timeoutMs, `${others} ms: they keep their places`);
+});
+
+test('at twelve times capacity, a client serves its waiters in order with few extra writes', async () => {
+  await using cluster = await startSlowCluster();
+  const { loop, keepLoading } = await overloaded(cluster, methods.run, 1_300);
+  for (let second = 0; second < 7; second++) {
+    const { revision } = cluster.leader;
+    const grants = await keepLoading();
+    const writes = cluster.leader.revision - revision;
+    assert.ok(grants > 70 && writes < 3 * grants, `${grants} grants took ${writes} writes`);
+  }
+  await loop.finish();
+  assert.deepEqual([...loop.violations], []);
+  const grantTimes = loop.requests.flatMap(({ grantedAt }) => grantedAt ?? []);
+  assert.deepEqual(
+    grantTimes,
+    grantTimes.toSorted((one, other) => one - other),
+  );
+});
+
+test('workers without timeouts do not starve a client that is shedding load', async () => {
+  await using cluster = await startSlowCluster();
+  const { keepLoading } = await overloaded(cluster, methods.run, 350, { timeoutMs: 500 });
+  await keepLoading();
+  const mutex = new Mutex(cluster.client(), 'hot');
+  let isWorking = true;
+  const workers = Array.from({ length: 14 }, async () => {
+    while (isWorking) await mutex.run(() => {});
+  });
+  await keepLoading();
+  let grants = 0;
+  for (let second = 0; second < 6; second++) grants += await keepLoading();
+  isWorking = false;
+  await cluster.advanceUntil(Promise.all(workers));
+  assert.ok(grants > 0);
 });
