@@ -1,8 +1,8 @@
-import type { Client, KeyValue } from '@lockstep/client';
-import { Contention, type LockContention } from './contention.ts';
+import type { Client } from '@lockstep/client';
+import { Contention } from './contention.ts';
 import type { LockSpec } from './lock-spec.ts';
-import { abandon, type QueueEntry } from './queue-entry.ts';
-import { describeHolder, type KeyRead, nearestKeys, oldestKeys } from './queue-sample.ts';
+import type { QueueEntry } from './queue-entry.ts';
+import { abandonAndSample, type Blocker, lookUpHolder } from './queue-sampling.ts';
 import type { Shedding } from './shedding.ts';
 import type { WaitDeadline } from './wait-deadline.ts';
 
@@ -11,8 +11,6 @@ export const shed: Error = new Error('the lock request was shed because the lock
 
 /** How long before the timeout the holder is looked up, so that the error needn't wait for it. */
 const lookupLeadMs = 250;
-/** Every member has to sort the queue for a sample, so most removals under overload take none. */
-const sampleIntervalMs = 40;
 
 interface TimedRequest {
   readonly client: Client;
@@ -66,7 +64,10 @@ export class TimedWait {
     this.#unblocked = [];
     if (this.#deadline === deadline) return;
     this.#deadline = deadline;
-    this.#at(shortlyBefore(this.#timeoutMs), () => this.#lookUpHolder(deadline.signal));
+    this.#at(shortlyBefore(this.#timeoutMs), () => {
+      const blocker = this.#blocker();
+      if (blocker !== undefined) lookUpHolder(blocker, this.#beganAt, deadline.signal);
+    });
     if (this.rejoinAt === undefined) this.#planShedding(deadline);
   }
 
@@ -87,66 +88,13 @@ export class TimedWait {
       .find((holder) => holder !== undefined && holder.at > this.#beganAt)?.text;
   }
 
-  /** Leaves the queues in the background, and samples the lock in the same call. */
+  /** Leaves the queues in the background. */
   abandon(): void {
-    const entries = this.#entries;
     const blocker = this.#blocker();
-    const lock = blocker && this.#contention.track(blocker.claim);
-    const { clock } = this.#client;
-    this.#contention.charge();
-    if (this.#signal?.aborted) lock?.shedding.recordAbort(clock.now() - this.#beganAt);
-    if (
-      !blocker ||
-      !lock ||
-      clock.now() < lock.nextSampleAt ||
-      blocker.entry.session.lost.aborted
-    ) {
-      abandon(entries);
-      return;
-    }
-    const { claim, entry } = blocker;
-    const [sentAt, idleShare] = [clock.now(), claim.idleShare?.()];
-    const removals = entries.flatMap(({ removal }) => removal);
-    const success = [oldestKeys(claim, entry), nearestKeys(claim, entry), ...removals];
-    this.#sample(lock, claim, success).then(
-      ([, nearest = []]) => {
-        const hadTurn = !nearest.some((kv) => claim.judge(kv) === 'blocks');
-        lock.shedding.recordRemoval(idleShare ?? Number(hadTurn), clock.now() - sentAt);
-      },
-      () => abandon(entries),
-    );
-  }
-
-  #lookUpHolder(signal: AbortSignal): void {
-    const blocker = this.#blocker();
-    if (blocker === undefined || !this.#contention.mayLookUp) return;
-    const { claim, entry } = blocker;
-    const lock = this.#contention.track(claim);
-    const freshAfter = Math.max(this.#beganAt, this.#client.clock.now() - 1_000);
-    if (lock.nextSampleAt === Infinity || (lock.holder?.at ?? -Infinity) > freshAfter) return;
-    this.#contention.charge();
-    // If the read fails, the timeout just doesn't name the holder.
-    this.#sample(lock, claim, [oldestKeys(claim, entry)], signal).catch(() => {});
-  }
-
-  /** Runs a transaction that starts with {@link oldestKeys}, and records the holder. */
-  async #sample(
-    lock: LockContention,
-    claim: LockSpec,
-    success: readonly KeyRead[],
-    signal?: AbortSignal,
-  ): Promise<readonly (readonly KeyValue[])[]> {
-    const { clock } = this.#client;
-    const at = clock.now();
-    lock.nextSampleAt = Infinity;
-    try {
-      const { results } = await this.#client.txn({ success }, { signal });
-      const text = describeHolder(claim, results[0] ?? [], clock.wall());
-      if (text !== undefined) lock.holder = { text, at };
-      return results;
-    } finally {
-      lock.nextSampleAt = at + sampleIntervalMs;
-    }
+    if (blocker === undefined) return;
+    const waitedMs = this.#client.clock.now() - this.#beganAt;
+    if (this.#signal?.aborted) this.#contention.track(blocker.claim).shedding.recordAbort(waitedMs);
+    abandonAndSample(this.#entries, blocker);
   }
 
   #planShedding(deadline: WaitDeadline): void {
@@ -183,8 +131,8 @@ export class TimedWait {
     return this.#entries.find((entry) => !this.#unblocked.includes(entry));
   }
 
-  /** Returns the lock that the request is waiting for, or waited for last. */
-  #blocker(): { readonly claim: LockSpec; readonly entry: QueueEntry } | undefined {
+  /** Returns the lock that the request is waiting for, or waited for last, if it has entries. */
+  #blocker(): Blocker | undefined {
     const entry = this.#firstBlocked() ?? this.#unblocked.at(-1);
     const claim = entry && this.#claims[this.#entries.indexOf(entry)];
     return entry && claim && { claim, entry };
