@@ -30,7 +30,7 @@ export const usage = `npm run bench -- [options]
                            command        from the start of a command to its end, beside etcdctl
   --clients N,...        numbers of clients (default: 1,100,500), or of workers for locks
                          (default: 1,100); large and tls use the last one
-  --rates N,...          for open-*: offered requests per second (default: 50,100,150,200,300,500)
+  --rates N,...          for open-*: offered requests per second (default: 100,150,200,300,500,800)
   --system NAME,...      systems to measure, interleaved (default: etcd and lockstep):
                            etcd, lockstep
                            gateway        a Lockstep gateway to an etcd cluster; not for locks
@@ -115,7 +115,7 @@ export function parseOptions(args: readonly string[]): Options {
       members: { type: 'string' },
       only: { type: 'string' },
       clients: { type: 'string' },
-      rates: { type: 'string', default: '50,100,150,200,300,500' },
+      rates: { type: 'string', default: '100,150,200,300,500,800' },
       system: { type: 'string' },
       etcd: { type: 'string', default: 'etcd' },
       executable: { type: 'string' },

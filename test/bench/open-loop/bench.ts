@@ -11,9 +11,9 @@ import { median } from '../statistics.ts';
 import { type CommandLine, type LoadClient, nodeClient, startClient } from './client.ts';
 import { arrivals, type ClientSetup, goodput, peakConcurrency, type Workload } from './load.ts';
 
-/** Both can complete roughly 120 tasks per second. */
+/** The mutex is limited by its handovers, and the semaphore by its tasks. */
 const workloads: readonly Workload[] = [
-  { kind: 'mutex', limit: 1, taskMs: 5, timeoutMs: 1_000 },
+  { kind: 'mutex', limit: 1, taskMs: 1, timeoutMs: 1_000 },
   { kind: 'semaphore', limit: 25, taskMs: 200, timeoutMs: 1_000 },
 ];
 const clientCount = 3;
