@@ -63,6 +63,8 @@ async function startStore() {
   const root = new Client({
     endpoints,
     auth: { name: 'root', password: 'secret' },
+    // Repeated restarts would raise the default backoff to 5 s, which is the whole call timeout.
+    connection: { capMs: 100 },
   });
   const auth = new Auth(root);
   await addUsers(auth);
