@@ -39,7 +39,7 @@ test('declaring all commands loads neither the client, the server nor the recipe
   const sources = loadedWith('cli/src/program.ts');
   assert.ok(sources.includes('cli/src/keys/get.ts'));
   const late =
-    /^(client\/(protocol|src\/connection)|server\/src\/(core|member)|recipes\/(locks|election)|recipes\/reboot-coordinator\/src\/(node|store))\/|^node:(crypto|net|child_process)$/;
+    /^(client\/(protocol|src\/(connection|core|errors|options|platform|runtime|tracing|transport))|server\/src\/(core|member)|recipes\/(locks|election)|recipes\/reboot-coordinator\/src\/(node|store))\/|^node:(crypto|net|child_process)$/;
   assert.deepEqual(
     sources.filter((source) => late.test(source)),
     [],

@@ -1,3 +1,4 @@
+import { clip, describe, didYouMean, isRecord } from './error-text.ts';
 import { TableError } from './errors.ts';
 import {
   choices,
@@ -9,7 +10,6 @@ import {
 } from './fields.ts';
 import { limits } from './limits.ts';
 import type { MethodName, ParamsOf } from './methods.ts';
-import { clip, describe, didYouMean, isRecord } from './wording.ts';
 
 export const methodNames = [...methodTables.keys()] as readonly MethodName[];
 

@@ -1,12 +1,13 @@
 /** Parses JSON-RPC requests; `params.ts` validates their params. All external JSON is parsed here. */
+
+import { describe, didYouMean, isRecord, quote } from './error-text.ts';
 import { TableError } from './errors.ts';
 import type { RequestId } from './frame.ts';
 import { jsonRefusal } from './json-bounds.ts';
-import { jsonErrorOffset } from './json-fault.ts';
+import { jsonErrorOffset } from './json-error-offset.ts';
 import { limits } from './limits.ts';
 import type { MethodName } from './methods.ts';
 import { isMethodName, methodNames } from './params.ts';
-import { describe, didYouMean, isRecord, quote } from './wording.ts';
 
 export interface ClientCall {
   /** Undefined for a notification, which gets no response. */

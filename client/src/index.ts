@@ -23,27 +23,30 @@ export type {
   StatusResult,
   WireBytes,
 } from '@lockstep/client/protocol';
-export { Auth, type AuthStatus, type Permission } from './auth.ts';
-export { type CacheChange, type CacheOptions, LiveCache } from './cache.ts';
+export { Auth, type AuthStatus, type Permission } from './admin/auth.ts';
+export {
+  type ChangesOptions,
+  type ChangesReply,
+  KeyHistory,
+  type PastChunk,
+} from './admin/key-history.ts';
+export { Maintenance } from './admin/maintenance.ts';
+export { type MemberAddRequest, Members, type MembersOptions } from './admin/members.ts';
+export type { Snapshot, SnapshotOptions } from './admin/snapshot.ts';
+export { type Clock, pause } from './base/clock.ts';
+export { type CacheChange, type CacheOptions, LiveCache } from './cache/cache.ts';
 export type { CallOptions } from './calls/call.ts';
-export { deleteKey, type UpdateOptions, type WrittenReply } from './changes.ts';
-export { Client } from './client.ts';
-export { type Clock, pause } from './clock.ts';
-export type { Codec, StandardSchema } from './codec.ts';
-export * as codecs from './codec.ts';
 export type { ConnectionSettings } from './connection/connection.ts';
 export type { ConnectionStatus } from './connection/connection-status.ts';
 export type { ClientAuth } from './connection/login.ts';
-export type {
-  TraceChannel,
-  TracedCall,
-  TracedTask,
-  TracedWait,
-  TracingChannels,
-} from './connection/trace.ts';
-export type { ClientTls, Dial, Transport, TransportHandler } from './connection/transport.ts';
+export { Client } from './core/client.ts';
+export {
+  type LeaseInfo,
+  type LeaseRequest,
+  Leases,
+  type TimeToLiveOptions,
+} from './core/leases.ts';
 export * from './deprecated-exports.ts';
-export { type DocumentOptions, LiveDocument } from './documents/live-document.ts';
 export {
   AmbiguousError,
   BusyError,
@@ -67,22 +70,9 @@ export {
   UnauthenticatedError,
   UnavailableError,
   WatchCompactedError,
-} from './errors.ts';
-export {
-  type ChangesOptions,
-  type ChangesReply,
-  KeyHistory,
-  type PastChunk,
-} from './key-history.ts';
-export { type Bytes, KeyValue, type Selector } from './key-value.ts';
-export {
-  type LeaseInfo,
-  type LeaseRequest,
-  Leases,
-  type TimeToLiveOptions,
-} from './leases.ts';
-export { Maintenance } from './maintenance.ts';
-export { type MemberAddRequest, Members, type MembersOptions } from './members.ts';
+} from './errors/errors.ts';
+export { deleteKey, type UpdateOptions, type WrittenReply } from './kv/conditional-writes.ts';
+export { type Bytes, KeyValue, type Selector } from './kv/key-value.ts';
 export type {
   AlarmsReply,
   ClientOptions,
@@ -99,20 +89,8 @@ export type {
   RangeReply,
   ReadOptions,
   ScanOptions,
-} from './options.ts';
-export { Scan } from './scan.ts';
-export {
-  type LeaseOptions,
-  Session,
-  type SessionOptions,
-} from './session/session.ts';
-export type { Snapshot, SnapshotOptions } from './snapshot.ts';
-export { Space } from './space.ts';
-export { type DecodeOptions, Entry, type SpaceEvent, type SpaceRange } from './space-keys.ts';
-export type { Isolation, Transaction } from './stm/attempt.ts';
-export { Counter } from './stm/counter.ts';
-export { type StmOptions, stm } from './stm/stm.ts';
-export { type CloseOnSignalsOptions, closeOnSignals } from './stop/close-on-signals.ts';
+} from './kv/options.ts';
+export { Scan } from './kv/scan.ts';
 export {
   Compare,
   compare,
@@ -127,8 +105,30 @@ export {
   type TxnOutcome,
   type TxnReply,
   type TxnRequest,
-} from './txn.ts';
-export { TxnBuilder } from './txn-builder.ts';
+} from './kv/txn.ts';
+export { TxnBuilder } from './kv/txn-builder.ts';
+export { type DocumentOptions, LiveDocument } from './live-document/live-document.ts';
+export {
+  type LeaseOptions,
+  Session,
+  type SessionOptions,
+} from './session/session.ts';
+export { type CloseOnSignalsOptions, closeOnSignals } from './shutdown/close-on-signals.ts';
+export type { Codec, StandardSchema } from './space/codec.ts';
+export * as codecs from './space/codec.ts';
+export { Space } from './space/space.ts';
+export { type DecodeOptions, Entry, type SpaceEvent, type SpaceRange } from './space/space-keys.ts';
+export type { Isolation, Transaction } from './stm/attempt.ts';
+export { Counter } from './stm/counter.ts';
+export { type StmOptions, stm } from './stm/stm.ts';
+export type {
+  TraceChannel,
+  TracedCall,
+  TracedTask,
+  TracedWait,
+  TracingChannels,
+} from './tracing/trace.ts';
+export type { ClientTls, Dial, Transport, TransportHandler } from './transport/transport.ts';
 export type { LockFilterOption } from './watch/lock-filter.ts';
 export {
   Watch,

@@ -4,7 +4,7 @@ import test from 'node:test';
 import { Client, InvalidError, Maintenance } from '@lockstep/client';
 import { openApis } from '../../test/support/apis.ts';
 import { useDnsServer } from '../../test/support/dns-server.ts';
-import { checkDomain } from '../src/connection/platform-browser.ts';
+import { checkDomain } from '../src/platform/platform-browser.ts';
 
 const record = '_etcd-client._tcp.example.com';
 const endpoints = 'srv://example.com';

@@ -4,9 +4,9 @@ import { Client, type ClientOptions, type Dial, Maintenance } from '@lockstep/cl
 import { openApis } from '../../test/support/apis.ts';
 import { connect, startPair } from '../../test/support/clients.ts';
 import { enforceRights, openSecuredApis } from '../../test/support/secured-apis.ts';
-import { httpGet as getOnNode } from '../src/connection/http-get-node.ts';
-import { httpGet as getInBrowser } from '../src/connection/transport-browser.ts';
-import { dialNode } from '../src/connection/transport-node.ts';
+import { httpGet as getOnNode } from '../src/transport/http-get-node.ts';
+import { httpGet as getInBrowser } from '../src/transport/transport-browser.ts';
+import { dialNode } from '../src/transport/transport-node.ts';
 import { FakeClock } from './support/fake-clock.ts';
 
 const parts = ['one', 'two'].map((text) => new TextEncoder().encode(text));

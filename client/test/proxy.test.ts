@@ -5,7 +5,7 @@ import test from 'node:test';
 import { Client, Maintenance } from '@lockstep/client';
 import { openApis } from '../../test/support/apis.ts';
 import { setProxyVariables, startProxy } from '../../test/support/proxy.ts';
-import { routeTo } from '../src/connection/proxy-node.ts';
+import { routeTo } from '../src/transport/proxy-node.ts';
 
 function isProxied(url: string): boolean {
   return routeTo(url).connect !== undefined;

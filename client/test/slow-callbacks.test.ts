@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createTestCluster } from '@lockstep/server/testing';
 import { turn } from '../../test/support/turn.ts';
-import { pause } from '../src/clock.ts';
-import { currentValue } from '../src/connection/option-value.ts';
+import { pause } from '../src/base/clock.ts';
+import { currentValue } from '../src/options/option-value.ts';
 import { FakeClock } from './support/fake-clock.ts';
 
 /** A callback whose calls take the given times, and return their number. */

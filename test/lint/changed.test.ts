@@ -34,19 +34,19 @@ describe('a change reaches the tests that use the file', () => {
 
 test('a change does not reach tests that only import types of the file, or do not use it', () => {
   const { tests: reached, guesses } = reach('cli/src/main.ts');
-  assert.ok(!reached.includes('client/src/codec.test.ts'));
+  assert.ok(!reached.includes('client/src/space/codec.test.ts'));
   assert.ok(reached.length < tests.length / 2, `${reached.length} files`);
   assert.deepEqual(guesses, []);
 });
 
 test('the nearest tests are first', () => {
-  const { tests: reached } = reach('client/src/codec.ts');
-  assert.equal(reached[0], 'client/src/codec.test.ts');
+  const { tests: reached } = reach('client/src/space/codec.ts');
+  assert.equal(reached[0], 'client/src/space/codec.test.ts');
 });
 
 test('more tests run, with a reason, if those of a file are not known', () => {
   const lost = reach('client/src/new-and-unused.ts');
-  assert.ok(lost.tests.includes('client/src/codec.test.ts'));
+  assert.ok(lost.tests.includes('client/src/space/codec.test.ts'));
   assert.match(lost.guesses.join(), /no test imports client\/src\/new-and-unused\.ts/);
   const setting = reach('package-lock.json');
   assert.deepEqual(setting.tests, tests);

@@ -175,7 +175,7 @@ describe('a module may import only what its rule lists', () => {
 describe('the import rules forbid', () => {
   const never: readonly (readonly [string, string])[] = [
     ['client/protocol', "import 'ws'"],
-    ['client/protocol', "import '../src/client.ts'"],
+    ['client/protocol', "import '../src/core/client.ts'"],
     ['client/src', "import '@lockstep/server'"],
     ['client/src', "import 'node:fs'"],
     ['client/src', "import 'ws'"],

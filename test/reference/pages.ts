@@ -10,7 +10,10 @@ export const folder = 'docs/reference';
 
 /** The pages of the manual that are generated from the code, by file name. */
 export async function referencePages(): Promise<ReadonlyMap<string, string>> {
-  const clientErrors = readFileSync(new URL('../../client/src/errors.ts', import.meta.url), 'utf8');
+  const clientErrors = readFileSync(
+    new URL('../../client/src/errors/errors.ts', import.meta.url),
+    'utf8',
+  );
   return new Map([
     ['commands.md', await commandsPage()],
     ['settings.md', settingsPage()],

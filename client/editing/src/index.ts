@@ -1,4 +1,5 @@
 export { bytesOfText, compareBytes } from './bytes.ts';
+export { GuardedWrite, newValues } from './diff/conditional-write.ts';
 export {
   type Change,
   type Comparison,
@@ -14,11 +15,10 @@ export {
   type Target,
   type TargetPair,
   withValues,
-} from './differences/difference.ts';
-export { GuardedWrite, newValues } from './differences/guarded-write.ts';
-export { planOf, summary } from './differences/plan.ts';
-export { StoredKeys } from './differences/stored-keys.ts';
-export { mayWrite, roomAt, valueBytesMax } from './differences/transactions.ts';
+} from './diff/diff.ts';
+export { planOf, summary } from './diff/plan.ts';
+export { StoredKeys } from './diff/stored-keys.ts';
+export { mayWrite, roomAt, valueBytesMax } from './diff/transactions.ts';
 export {
   byAge,
   isValue,

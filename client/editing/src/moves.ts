@@ -1,2 +1,2 @@
-export { type CopyRequest, copyComparison } from './differences/copy.ts';
-export { ForgottenError, revertComparison } from './differences/past-keys.ts';
+export { type CopyRequest, copyComparison } from './diff/copy.ts';
+export { ForgottenError, revertComparison } from './diff/revert.ts';

@@ -1,15 +1,9 @@
 /** The part of the entry `internal` that loads no client, for the server. It may change with any version. */
-export { pause, systemClock } from '../clock.ts';
+
+export { whenAborted } from './abort-listener.ts';
 export { type Address, formatAddress, parseAddress } from './address.ts';
-export { guardianArgument } from './guardian-argument.ts';
-export { isObject } from './is-object.ts';
-export { LinkedController, reasonBehind } from './linked-controller.ts';
-export { messageOf } from './message-of.ts';
-export { noLeaderProblem } from './no-leader-problem.ts';
-export { whenAborted } from './shared-listener.ts';
-export { shellQuoted } from './shell-quoted.ts';
-export { backoffMs, parseDuration } from './time-spans.ts';
-export { describeUnhealthy, type UnhealthyReason, unhealthyReasons } from './unhealthy.ts';
+export { pause, systemClock } from './clock.ts';
+export { backoffMs, parseDuration } from './durations.ts';
 export {
   endpointsIn,
   type Given,
@@ -17,4 +11,11 @@ export {
   loginIn,
   type TlsFileName,
   tlsFileIn,
-} from './variables.ts';
+} from './environment.ts';
+export { messageOf } from './error-message.ts';
+export { guardianArgument } from './guardian-argument.ts';
+export { isObject } from './is-object.ts';
+export { LinkedController, reasonBehind } from './linked-controller.ts';
+export { noLeaderProblem } from './no-leader-problem.ts';
+export { shellQuoted } from './shell-quoted.ts';
+export { describeUnhealthy, type UnhealthyReason, unhealthyReasons } from './unhealthy-reasons.ts';

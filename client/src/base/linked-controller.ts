@@ -1,5 +1,5 @@
-import type { Clock } from '../clock.ts';
-import { whenAborted } from './shared-listener.ts';
+import { whenAborted } from './abort-listener.ts';
+import type { Clock } from './clock.ts';
 
 /**
  * A controller that also aborts with the first of its sources. When the work is over, call `abort`

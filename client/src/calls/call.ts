@@ -1,7 +1,7 @@
 import { formatRequest, type MethodName, type ParamsOf } from '@lockstep/client/protocol';
-import type { LockstepError } from '../errors.ts';
-import type { Ticket } from './once.ts';
-import type { Deadline } from './timeout.ts';
+import type { Deadline } from '../base/timeout.ts';
+import type { LockstepError } from '../errors/errors.ts';
+import type { Ticket } from './exactly-once.ts';
 
 export interface CallOptions {
   /**

@@ -10,12 +10,12 @@ import {
   requestLimits,
 } from '@lockstep/client/protocol';
 import { callFault, traceCall, traceEnd } from '#platform';
-import { backoffMs } from '../base/time-spans.ts';
-import { afterThisTask, type Clock, onAbort } from '../clock.ts';
+import { afterThisTask, type Clock, onAbort } from '../base/clock.ts';
+import { backoffMs } from '../base/durations.ts';
+import { checkDeadline, DeadlineTimers } from '../base/timeout.ts';
+import { TransientMap } from '../base/transient-map.ts';
+import type { LifeCycle } from '../connection/close-phases.ts';
 import type { Failover } from '../connection/failover.ts';
-import { describeFailures, type Failures, unavailable } from '../connection/failures.ts';
-import type { LifeCycle } from '../connection/life-cycle.ts';
-import type { TransportEnd } from '../connection/transport.ts';
 import {
   AmbiguousError,
   ClosedError,
@@ -25,11 +25,11 @@ import {
   invalid,
   LockstepError,
   UnavailableError,
-} from '../errors.ts';
-import { TransientMap } from '../transient-map.ts';
+} from '../errors/errors.ts';
+import { describeFailures, type Failures, unavailable } from '../transport/connection-failures.ts';
+import type { TransportEnd } from '../transport/transport.ts';
 import { type Call, type CallOptions, frameOf, isTooLarge, newCall } from './call.ts';
-import { Ledger, type Ticket } from './once.ts';
-import { checkDeadline, DeadlineTimers } from './timeout.ts';
+import { Ledger, type Ticket } from './exactly-once.ts';
 
 export interface RequestSettings {
   readonly callTimeoutMs: number;

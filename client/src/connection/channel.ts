@@ -1,7 +1,6 @@
 import type { HeartbeatParams } from '@lockstep/client/protocol';
-import { startTimeout, type Timeout } from '../calls/timeout.ts';
-import type { Clock } from '../clock.ts';
-import { parseGreeting } from './incoming.ts';
+import type { Clock } from '../base/clock.ts';
+import { startTimeout, type Timeout } from '../base/timeout.ts';
 import {
   broken,
   type ClientTls,
@@ -10,7 +9,8 @@ import {
   type Transport,
   type TransportEnd,
   type TransportHandler,
-} from './transport.ts';
+} from '../transport/transport.ts';
+import { parseGreeting } from './incoming-frames.ts';
 
 export interface ChannelOptions {
   readonly clock: Clock;

@@ -1,4 +1,4 @@
-import { onAbort } from '../clock.ts';
+import { onAbort } from '../base/clock.ts';
 
 export interface ConnectionStatus {
   readonly state: 'idle' | 'connecting' | 'connected' | 'closed';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { describeFailures } from '../transport/connection-failures.ts';
 import { ConnectionMachine, connectionSettings } from './connection.ts';
-import { describeFailures } from './failures.ts';
 
 const most = 0.999_999;
 

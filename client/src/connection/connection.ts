@@ -1,6 +1,6 @@
-import { backoffMs } from '../base/time-spans.ts';
-import type { ConnectionFailure, Failures } from './failures.ts';
-import { isDomain } from './transport.ts';
+import { backoffMs } from '../base/durations.ts';
+import type { ConnectionFailure, Failures } from '../transport/connection-failures.ts';
+import { isDomain } from '../transport/transport.ts';
 
 /**
  * Controls reconnection: the delay before each attempt, and when to give up on an unresponsive

@@ -1,7 +1,7 @@
 import type { HeartbeatParams } from '@lockstep/client/protocol';
 import { inBackground } from '#platform';
-import { backoffMs } from '../base/time-spans.ts';
-import type { Clock } from '../clock.ts';
+import type { Clock } from '../base/clock.ts';
+import { backoffMs } from '../base/durations.ts';
 import type { Channel, ChannelOptions } from './channel.ts';
 import type { ConnectionMachine } from './connection.ts';
 import { searchMembers } from './member-search.ts';

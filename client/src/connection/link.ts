@@ -1,13 +1,19 @@
 import type { HeartbeatParams } from '@lockstep/client/protocol';
 import { lookUpDomain, platform } from '#platform';
-import { messageOf } from '../base/message-of.ts';
-import { startTimeout } from '../calls/timeout.ts';
-import { type Clock, pause } from '../clock.ts';
-import { ClosedError } from '../errors.ts';
+import { type Clock, pause } from '../base/clock.ts';
+import { messageOf } from '../base/error-message.ts';
+import { startTimeout } from '../base/timeout.ts';
+import { ClosedError } from '../errors/errors.ts';
+import {
+  broken,
+  type ClientTls,
+  type Dial,
+  isDomain,
+  type TransportEnd,
+} from '../transport/transport.ts';
 import { Channel, type ChannelOptions } from './channel.ts';
 import { type ConnectionMachine, checksPerSilence } from './connection.ts';
 import { Failover, type FailoverOptions } from './failover.ts';
-import { broken, type ClientTls, type Dial, isDomain, type TransportEnd } from './transport.ts';
 
 /** Called in this order for each connection: greeted, up, frame..., down. Not called after {@link Link.close}. */
 export interface LinkHandler {

@@ -1,6 +1,6 @@
 import { formatRequest } from '@lockstep/client/protocol';
+import type { Clock } from '../base/clock.ts';
 import { isObject } from '../base/is-object.ts';
-import type { Clock } from '../clock.ts';
 
 export type ClientAuth =
   | { readonly name: string; readonly password: string }

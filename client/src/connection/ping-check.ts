@@ -1,5 +1,5 @@
+import type { Clock } from '../base/clock.ts';
 import type { Call } from '../calls/call.ts';
-import type { Clock } from '../clock.ts';
 import type { Channel } from './channel.ts';
 import type { ConnectionSettings } from './connection.ts';
 

@@ -1,5 +1,5 @@
 import type { shapeName as knownToMembers } from '@lockstep/client/protocol';
-import { isNumberWord } from './yaml-words.ts';
+import { isNumberWord } from './yaml-scalars.ts';
 
 /** Names that begin with this belong to the command itself. */
 export const reservedStart = '.lockstep-';

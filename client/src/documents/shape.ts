@@ -7,7 +7,7 @@ import {
   Word,
 } from './document.ts';
 import { strictJson } from './strict-json.ts';
-import { isNumberWord, isWord } from './yaml-words.ts';
+import { isNumberWord, isWord } from './yaml-scalars.ts';
 
 /**
  * How the text of a key is read: `1` as text, and `0` as JSON if it is JSON. With a list, it is read as with `0`, but a scalar in

@@ -1,14 +1,14 @@
 /** The guardian's side of `releaseOnDeath`. Whatever fails here, the leases still expire. */
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { messageOf } from '../base/message-of.ts';
-import { Client } from '../client.ts';
-import type { GuardedLease } from '../connection/platform.ts';
-import { wireOf } from '../connection/wire.ts';
-import { LeaseNotFoundError } from '../errors.ts';
-import { untilGone } from '../process-table-node.ts';
-import { type Orders, parseOrders } from './orders-node.ts';
-import { endWork, withCommandFound } from './survivors-node.ts';
+import { messageOf } from '../base/error-message.ts';
+import { Client } from '../core/client.ts';
+import { wireOf } from '../core/wire.ts';
+import { LeaseNotFoundError } from '../errors/errors.ts';
+import type { GuardedLease } from '../platform/platform.ts';
+import { untilGone } from '../runtime/process-table-node.ts';
+import { type Orders, parseOrders } from './messages-node.ts';
+import { endWork, withCommandFound } from './orphan-processes-node.ts';
 
 /** A supervisor may wait for the guardian before it restarts the holder. */
 const patienceMs = 5_000;

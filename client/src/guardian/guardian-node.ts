@@ -1,15 +1,15 @@
 /** The holder's side of `releaseOnDeath`. */
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { backoffMs } from '../base/time-spans.ts';
-import type { Client } from '../client.ts';
-import type { Guard, GuardedLease } from '../connection/platform.ts';
-import type { ClientTls } from '../connection/transport.ts';
-import { type Wire, wireOf } from '../connection/wire.ts';
-import { bundleAdvice, invalid } from '../errors.ts';
-import { ownProcess } from '../process-table-node.ts';
+import { backoffMs } from '../base/durations.ts';
+import type { Client } from '../core/client.ts';
+import { type Wire, wireOf } from '../core/wire.ts';
+import { bundleAdvice, invalid } from '../errors/errors.ts';
+import type { Guard, GuardedLease } from '../platform/platform.ts';
+import { ownProcess } from '../runtime/process-table-node.ts';
+import type { ClientTls } from '../transport/transport.ts';
 import { GuardianProcess } from './guardian-process-node.ts';
-import type { Work } from './orders-node.ts';
+import type { Work } from './messages-node.ts';
 
 /** A wrapper does no work itself, but runs a command. */
 type HolderKind = 'program' | 'wrapper';

@@ -2,7 +2,7 @@
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { guardianArgument } from '../base/guardian-argument.ts';
-import { type Orders, orderNames } from './orders-node.ts';
+import { type Orders, orderNames } from './messages-node.ts';
 
 const shell = '/bin/sh';
 

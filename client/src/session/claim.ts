@@ -1,11 +1,11 @@
 /** A task may work on after its lease has expired in an outage. Its claim keeps other runs from starting beside it. */
 import type { LeaseId } from '@lockstep/client/protocol';
+import { pause } from '../base/clock.ts';
 import { LinkedController } from '../base/linked-controller.ts';
-import type { Client } from '../client.ts';
-import { pause } from '../clock.ts';
-import { wireOf } from '../connection/wire.ts';
+import type { Client } from '../core/client.ts';
+import { wireOf } from '../core/wire.ts';
 import { KeepAliveLoop } from './keep-alive.ts';
-import { Lifetime, momentOf } from './lifetime.ts';
+import { Lifetime, momentOf } from './lease-lifetime.ts';
 
 const retryMs = 500;
 

@@ -1,8 +1,8 @@
 /** The thread that renews leases while an event loop is blocked. Runs until it is terminated. */
 
 import { parentPort } from 'node:worker_threads';
-import { Client } from '../client.ts';
-import { type Clock, systemClock } from '../clock.ts';
+import { type Clock, systemClock } from '../base/clock.ts';
+import { Client } from '../core/client.ts';
 import { LeaseRenewer } from './lease-renewer.ts';
 import {
   type Access,

@@ -1,7 +1,7 @@
 import type { LeaseId } from '@lockstep/client/protocol';
-import type { Wire } from '../connection/wire.ts';
-import { DeadlineError } from '../errors.ts';
-import { type Lifetime, type Moment, momentOf } from './lifetime.ts';
+import type { Wire } from '../core/wire.ts';
+import { DeadlineError } from '../errors/errors.ts';
+import { type Lifetime, type Moment, momentOf } from './lease-lifetime.ts';
 
 export interface KeepAliveEvents {
   renewed(sent: Moment): void;

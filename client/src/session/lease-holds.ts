@@ -1,13 +1,14 @@
 import type { LeaseId } from '@lockstep/client/protocol';
 import { inBackground, platform } from '#platform';
-import { messageOf } from '../base/message-of.ts';
-import type { Client } from '../client.ts';
-import { systemClock } from '../clock.ts';
-import { addSession } from '../connection/life-cycle.ts';
-import { wireOf } from '../connection/wire.ts';
-import { bundleAdvice, InvalidError, invalid } from '../errors.ts';
-import { warnOnce } from '../option-warnings.ts';
+import { systemClock } from '../base/clock.ts';
+import { messageOf } from '../base/error-message.ts';
+import { addSession } from '../connection/close-phases.ts';
+import type { Client } from '../core/client.ts';
+import { wireOf } from '../core/wire.ts';
+import { bundleAdvice, InvalidError, invalid } from '../errors/errors.ts';
+import { warnOnce } from '../options/option-warnings.ts';
 import type { KeepAliveEvents } from './keep-alive.ts';
+import type { Lifetime } from './lease-lifetime.ts';
 import {
   type HeldEntry,
   type HeldLease,
@@ -18,7 +19,6 @@ import {
   type RenewerChannel,
   type Report,
 } from './lease-renewer.ts';
-import type { Lifetime } from './lifetime.ts';
 
 /** Keeps a lease alive for the task of a job. */
 export interface LeaseHold {

@@ -1,11 +1,11 @@
 import { kindInQueueKey, type LeaseId } from '@lockstep/client/protocol';
-import type { Client } from '../client.ts';
-import { wireOf } from '../connection/wire.ts';
-import type { KeyValue } from '../key-value.ts';
-import { op } from '../txn.ts';
+import type { Client } from '../core/client.ts';
+import { wireOf } from '../core/wire.ts';
+import type { KeyValue } from '../kv/key-value.ts';
+import { op } from '../kv/txn.ts';
 import { type Claim, keepClaim } from './claim.ts';
 import { KeepAliveLoop, renewalsPerTtl } from './keep-alive.ts';
-import { Lifetime, type Moment } from './lifetime.ts';
+import { Lifetime, type Moment } from './lease-lifetime.ts';
 
 export interface HeldLease {
   readonly leaseId: LeaseId;

@@ -1,4 +1,4 @@
-import { isPermitted } from '../connection/deno-node.ts';
+import { isPermitted } from '../runtime/deno-permissions-node.ts';
 
 /** An argument in NODE_OPTIONS. Double quotes protect spaces, and a backslash escapes inside them. */
 const argument = /(?:"(?:\\.|[^"\\])*"|[^ "])+/g;

@@ -6,12 +6,12 @@ import {
   receiveMessageOnPort,
   Worker,
 } from 'node:worker_threads';
-import { systemClock } from '../clock.ts';
-import { isPermitted } from '../connection/deno-node.ts';
+import { systemClock } from '../base/clock.ts';
 import type { ClientAuth } from '../connection/login.ts';
-import { shared } from '../connection/shared-node.ts';
-import type { ClientTls } from '../connection/transport.ts';
-import type { Wire } from '../connection/wire.ts';
+import type { Wire } from '../core/wire.ts';
+import { isPermitted } from '../runtime/deno-permissions-node.ts';
+import { shared } from '../runtime/process-globals-node.ts';
+import type { ClientTls } from '../transport/transport.ts';
 import type {
   HeldLease,
   RenewerChannel,

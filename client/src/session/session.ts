@@ -1,10 +1,9 @@
 import type { LeaseId } from '@lockstep/client/protocol';
 import { inBackground, platform, sessionChannel } from '#platform';
-import type { Client } from '../client.ts';
-import { type Clock, systemClock } from '../clock.ts';
-import { addSession, tasksOf } from '../connection/life-cycle.ts';
-import type { Guard, GuardedLease } from '../connection/platform.ts';
-import { wireOf } from '../connection/wire.ts';
+import { type Clock, systemClock } from '../base/clock.ts';
+import { addSession, tasksOf } from '../connection/close-phases.ts';
+import type { Client } from '../core/client.ts';
+import { wireOf } from '../core/wire.ts';
 import {
   AmbiguousError,
   ClosedError,
@@ -12,13 +11,14 @@ import {
   invalid,
   LeaseLostError,
   UnauthenticatedError,
-} from '../errors.ts';
-import { checkedOptions, type OptionRules, rule } from '../option-rules.ts';
-import { checkTtl } from '../option-warnings.ts';
+} from '../errors/errors.ts';
+import { checkedOptions, type OptionRules, rule } from '../options/option-rules.ts';
+import { checkTtl } from '../options/option-warnings.ts';
+import type { Guard, GuardedLease } from '../platform/platform.ts';
 import { type KeepAliveEvents, KeepAliveLoop } from './keep-alive.ts';
 import { type LeaseHold, LeaseHolds } from './lease-holds.ts';
+import { Lifetime, momentOf } from './lease-lifetime.ts';
 import type { HeldEntry, KeyRead } from './lease-renewer.ts';
-import { Lifetime, momentOf } from './lifetime.ts';
 import { SessionSupply } from './session-supply.ts';
 
 /** The `keepAlive` option. `undefined` is a separate branch so that tools can list its values. */

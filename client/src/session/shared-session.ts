@@ -1,5 +1,5 @@
 import type { LeaseId } from '@lockstep/client/protocol';
-import type { Client } from '../client.ts';
+import type { Client } from '../core/client.ts';
 import { type LeaseOptions, Session, ttlDefault } from './session.ts';
 import { SessionSupply } from './session-supply.ts';
 

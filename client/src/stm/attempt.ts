@@ -1,11 +1,11 @@
 import { bytesFromArray, bytesFromText } from '@lockstep/client/protocol';
 import type { CallOptions } from '../calls/call.ts';
-import { InvalidError, invalid } from '../errors.ts';
-import { KeyValue } from '../key-value.ts';
-import type { PutOptions } from '../options.ts';
-import type { Space } from '../space.ts';
-import type { Entry, SpaceRange } from '../space-keys.ts';
-import type { Operation } from '../txn.ts';
+import { InvalidError, invalid } from '../errors/errors.ts';
+import { KeyValue } from '../kv/key-value.ts';
+import type { PutOptions } from '../kv/options.ts';
+import type { Operation } from '../kv/txn.ts';
+import type { Space } from '../space/space.ts';
+import type { Entry, SpaceRange } from '../space/space-keys.ts';
 import { type Dependency, Reads } from './reads.ts';
 
 /** The handle that an {@link stm} callback uses to read and write. Valid only during that run. */

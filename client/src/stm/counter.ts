@@ -1,14 +1,14 @@
 import { bytesFromText } from '@lockstep/client/protocol';
+import { startTimeout } from '../base/timeout.ts';
 import type { CallOptions } from '../calls/call.ts';
-import { startTimeout } from '../calls/timeout.ts';
-import type { Client } from '../client.ts';
-import type { Codec } from '../codec.ts';
-import { wireOf } from '../connection/wire.ts';
-import { ConflictError, invalid } from '../errors.ts';
-import type { ReadOptions } from '../options.ts';
-import { Space } from '../space.ts';
-import type { Entry } from '../space-keys.ts';
-import { compare } from '../txn.ts';
+import type { Client } from '../core/client.ts';
+import { wireOf } from '../core/wire.ts';
+import { ConflictError, invalid } from '../errors/errors.ts';
+import type { ReadOptions } from '../kv/options.ts';
+import { compare } from '../kv/txn.ts';
+import type { Codec } from '../space/codec.ts';
+import { Space } from '../space/space.ts';
+import type { Entry } from '../space/space-keys.ts';
 
 const decoder = new TextDecoder();
 

@@ -1,7 +1,7 @@
 import type { CallOptions } from '../calls/call.ts';
-import type { Client } from '../client.ts';
-import { type KeyValue, keyId, type Selector, toWireBytes } from '../key-value.ts';
-import { type Compare, compare } from '../txn.ts';
+import type { Client } from '../core/client.ts';
+import { type KeyValue, keyId, type Selector, toWireBytes } from '../kv/key-value.ts';
+import { type Compare, compare } from '../kv/txn.ts';
 
 /** A condition of the commit, and what it protects, for error messages. */
 export interface Dependency {

@@ -1,5 +1,5 @@
 import type { WireBytes } from '@lockstep/client/protocol';
-import { type KeyValue, keyId } from '../key-value.ts';
+import { type KeyValue, keyId } from '../kv/key-value.ts';
 import type { WatchEvent } from './watch.ts';
 
 /** The modRevision of each key that a watch has delivered, to compute the changes after a compaction. */

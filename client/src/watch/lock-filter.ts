@@ -1,5 +1,5 @@
 import { isQueueKeyOf } from '@lockstep/client/protocol';
-import { keyId } from '../key-value.ts';
+import { keyId } from '../kv/key-value.ts';
 import type { WatchEvent } from './watch.ts';
 
 export interface LockFilterOption {

@@ -1,6 +1,6 @@
-import { startTimeout } from '../calls/timeout.ts';
-import type { Clock } from '../clock.ts';
-import { DeadlineError } from '../errors.ts';
+import type { Clock } from '../base/clock.ts';
+import { startTimeout } from '../base/timeout.ts';
+import { DeadlineError } from '../errors/errors.ts';
 import type { Watch } from './watch.ts';
 
 interface Waiter {

@@ -1,9 +1,9 @@
 /** Reads the existing keys for a watch: initially, and again after a compaction. */
 import type { WireBytes } from '@lockstep/client/protocol';
+import { onAbort } from '../base/clock.ts';
 import type { Requests } from '../calls/requests.ts';
-import { onAbort } from '../clock.ts';
-import { pairBytes } from '../key-value.ts';
-import { Scan } from '../scan.ts';
+import { pairBytes } from '../kv/key-value.ts';
+import { Scan } from '../kv/scan.ts';
 import { KnownKeys } from './known-keys.ts';
 import { WatchEvent } from './watch.ts';
 import type { Subscription } from './watch-state.ts';

@@ -1,8 +1,8 @@
 import type { KeySelector, WatchCreateParams, WatchEndReason } from '@lockstep/client/protocol';
 import { watchChannel } from '#platform';
 import type { StoreHistory } from '../connection/store-identity.ts';
-import { invalid, type LockstepError } from '../errors.ts';
-import { given } from '../params.ts';
+import { invalid, type LockstepError } from '../errors/errors.ts';
+import { given } from '../kv/params.ts';
 import { BatchQueue } from './batch-queue.ts';
 import type { KnownKeys } from './known-keys.ts';
 import { parseResumeToken, type WatchEvent, type WatchItem, type WatchOptions } from './watch.ts';

@@ -1,6 +1,6 @@
 import type { WatchCreateParams, WireEvent } from '@lockstep/client/protocol';
 import type { StoreHistory } from '../connection/store-identity.ts';
-import { KeyValue, type Selector } from '../key-value.ts';
+import { KeyValue, type Selector } from '../kv/key-value.ts';
 import type { BatchQueue } from './batch-queue.ts';
 
 /**

@@ -8,10 +8,10 @@ import type {
 } from '@lockstep/client/protocol';
 import { requestLimits } from '@lockstep/client/protocol';
 import { watchChannel } from '#platform';
+import { type Clock, onAbort } from '../base/clock.ts';
 import type { Requests } from '../calls/requests.ts';
-import { type Clock, onAbort } from '../clock.ts';
+import { type LifeCycle, refusesCalls } from '../connection/close-phases.ts';
 import type { Failover } from '../connection/failover.ts';
-import { type LifeCycle, refusesCalls } from '../connection/life-cycle.ts';
 import type { StoreIdentity } from '../connection/store-identity.ts';
 import {
   BusyError,
@@ -21,8 +21,8 @@ import {
   LockstepError,
   UnavailableError,
   WatchCompactedError,
-} from '../errors.ts';
-import { keyId } from '../key-value.ts';
+} from '../errors/errors.ts';
+import { keyId } from '../kv/key-value.ts';
 import type { Sized } from './batch-queue.ts';
 import {
   WatchEvent,

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { Client } from '@lockstep/client';
 import { type RunningMember, type StartOptions, startMember } from '@lockstep/server';
 import { restoreBackup } from '@lockstep/server/backup';
-import { systemClock } from '../../../client/src/clock.ts';
+import { systemClock } from '../../../client/src/base/clock.ts';
 import { lockstep, startLockstep } from '../../support/command.ts';
 import { type Release, releasesSince } from '../releases.ts';
 import {

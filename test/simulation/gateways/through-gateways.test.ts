@@ -29,7 +29,7 @@ const different: ReadonlyMap<string, string> = new Map([
 
 /** Each test file, and how many of its tests must pass at least. */
 const files: readonly (readonly [file: string, passedMin: number])[] = [
-  ['client/test/once.test.ts', 15],
+  ['client/test/exactly-once.test.ts', 15],
   ['client/test/session.test.ts', 15],
   ['client/test/stm.test.ts', 15],
   ['recipes/locks/test/locks.test.ts', 20],

@@ -117,7 +117,7 @@ export const lockBugs: readonly PlantedBug[] = [
     name: 'lock-turn-forgotten-with-the-connection',
     edits: [
       {
-        file: 'client/src/watch/turns.ts',
+        file: 'client/src/recipe-support/turns.ts',
         find: 'if (notice === undefined) this.#askAllAgain();',
         replace: 'if (notice === undefined) return;',
       },

@@ -7,7 +7,7 @@ import { type TestContext, test } from 'node:test';
 import { Client, type Clock, LiveCache } from '@lockstep/client';
 import { inBackground } from '@lockstep/client/internal';
 import { AllOf, Mutex, Semaphore } from '@lockstep/locks';
-import { systemClock } from '../../../client/src/clock.ts';
+import { systemClock } from '../../../client/src/base/clock.ts';
 import { until } from '../../support/processes.ts';
 import { startCluster } from '../../support/real-cluster.ts';
 import { runScript } from '../../support/script-process.ts';

@@ -185,7 +185,7 @@ test('the thread of jobs', async (t) => {
 
   await t.test('is missing with the dial option, which gets no advice on bundles', async () => {
     const { stderr } = await node(`
-      const { dialNode: dial } = await import('./client/dist/src/connection/transport-node.js');
+      const { dialNode: dial } = await import('./client/dist/src/transport/transport-node.js');
       const client = new Client({ endpoints: process.env.ENDPOINTS, dial });
       const job = new PeriodicJob(client, 'dial', { everyMs: 3_600_000, task: () => job.stop() });
       await job.run();

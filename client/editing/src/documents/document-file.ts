@@ -2,7 +2,7 @@ import type { Client } from '@lockstep/client';
 import { DocumentError, isReserved, recordFilter } from '@lockstep/client/internal';
 import { noLease } from '@lockstep/client/protocol';
 import { bytesOfText, compareBytes } from '../bytes.ts';
-import type { Comparison } from '../differences/difference.ts';
+import type { Comparison } from '../diff/diff.ts';
 import type { Entries } from '../entries/entries.ts';
 import { currentKey, readEntries } from '../entries/read-entries.ts';
 import { writeEntries } from '../entries/write-entries.ts';
@@ -13,7 +13,7 @@ import type { DocumentFormat } from './formats.ts';
 import { type FileContent, readDocument } from './read-document.ts';
 
 export { fileBytesMax, readDocument } from './read-document.ts';
-export { decode as textOfFile } from './text.ts';
+export { decode as textOfFile } from './text-encoding.ts';
 
 /** The content of a JSON, YAML or `.env` file as keys below a prefix. */
 export class DocumentFile {

@@ -2,7 +2,7 @@ import { DocumentError, type DocumentObject, isDocumentObject } from '@lockstep/
 import { readEnv } from './env.ts';
 import type { DocumentFormat, ReadDocument } from './formats.ts';
 import { readJson } from './json.ts';
-import { decode } from './text.ts';
+import { decode } from './text-encoding.ts';
 import { readYaml } from './yaml-reader.ts';
 
 /** The parser of YAML takes about a hundred times the size of a file in memory. */

@@ -21,9 +21,9 @@ import { Ajv2020 } from 'ajv/dist/2020.js';
 import formats from 'ajv-formats';
 import { printableText } from '../printable.ts';
 import { readJson } from './json.ts';
-import { multipleOf } from './multiple-of.ts';
 import { withBoundedErrors } from './schema-errors.ts';
-import { decode } from './text.ts';
+import { multipleOf } from './schema-multiple-of.ts';
+import { decode } from './text-encoding.ts';
 
 export { problemsMax } from './schema-errors.ts';
 

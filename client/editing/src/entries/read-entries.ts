@@ -17,8 +17,8 @@ import {
   type Values,
 } from '@lockstep/client/internal';
 import { noLease } from '@lockstep/client/protocol';
-import { type Range, startOf } from '../differences/difference.ts';
-import type { StoredPair } from '../differences/stored-keys.ts';
+import { type Range, startOf } from '../diff/diff.ts';
+import type { StoredPair } from '../diff/stored-keys.ts';
 import { printableText, textOf } from '../printable.ts';
 import type { Content, Entry, Form } from './entries.ts';
 import { leavesOf } from './leaves.ts';

@@ -9,7 +9,7 @@ import {
   unknownKind,
 } from '@lockstep/client/internal';
 import { bytesOfText } from '../bytes.ts';
-import { type Change, changeOf, type Difference } from '../differences/difference.ts';
+import { type Change, changeOf, type Difference } from '../diff/diff.ts';
 import { textOf } from '../printable.ts';
 import { byName, type Leaf, sectionsOf } from './entries.ts';
 import { leavesOf, treeOf } from './leaves.ts';

@@ -28,8 +28,8 @@ import {
   startOf,
   type TargetPair,
   withValues,
-} from '../differences/difference.ts';
-import { mayWrite } from '../differences/transactions.ts';
+} from '../diff/diff.ts';
+import { mayWrite } from '../diff/transactions.ts';
 import { printableText, textOf } from '../printable.ts';
 import {
   byName,
@@ -46,7 +46,7 @@ import {
 } from './entries.ts';
 import { divided, leavesOf, treeOf } from './leaves.ts';
 import type { Folder } from './read-entries.ts';
-import { retypedBy } from './retyped.ts';
+import { retypedBy } from './type-changes.ts';
 
 export interface Wanted extends Content {
   /** Where the entries come from: another folder, or this one at an earlier moment. */

@@ -1,0 +1,59 @@
+import type { Client } from '@lockstep/client';
+import { historyOf } from '@lockstep/client/internal';
+import {
+  type Change,
+  type Compared,
+  type Comparison,
+  changeOf,
+  type Difference,
+  differencesOf,
+  isOfShape,
+  type Plan,
+} from './diff.ts';
+import { transactionsFor } from './transactions.ts';
+
+/** Compares the store with a target. @param show is called with each difference of a value. */
+export async function planOf(
+  client: Client,
+  comparison: Comparison,
+  show: (difference: Difference) => void | Promise<void>,
+): Promise<Plan> {
+  const compared: Compared = { revision: 0, kept: new Map() };
+  const earlier = historyOf(client);
+  let changes: Change[] = [];
+  const ofShapes: Difference[] = [];
+  for await (const difference of differencesOf(client, comparison, compared)) {
+    const change = changeOf(difference);
+    changes.push(change);
+    if (isOfShape(change)) ofShapes.push(difference);
+    else await show(difference);
+  }
+  const { retyped = [], ignoresForm } = comparison;
+  if (ignoresForm && retyped.length === 0 && ofShapes.length === changes.length) changes = [];
+  const batches = await transactionsFor(client, changes, ofShapes);
+  return {
+    ...compared,
+    ...batches,
+    comparison,
+    changes,
+    retyped,
+    history: earlier ?? historyOf(client),
+  };
+}
+
+/** Returns for example "2 keys to add, 1 to delete". */
+export function summary({ changes, retyped }: Pick<Plan, 'changes' | 'retyped'>): string {
+  const ofValues = changes.filter((change) => !isOfShape(change));
+  const parts = (['add', 'change', 'delete'] as const).flatMap((type) => {
+    const count =
+      ofValues.filter((change) => change.type === type).length +
+      (type === 'change' ? retyped.filter(({ keepsText }) => keepsText).length : 0);
+    return count === 0 ? [] : [{ type, count }];
+  });
+  if (parts.length === 0) return 'only the key order or formatting changes';
+  return parts
+    .map(
+      ({ type, count }, at) => `${count}${at > 0 ? '' : count === 1 ? ' key' : ' keys'} to ${type}`,
+    )
+    .join(', ');
+}

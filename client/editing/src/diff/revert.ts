@@ -1,0 +1,424 @@
+import {
+  type Client,
+  CompactedError,
+  KeyHistory,
+  type KeyValue,
+  type PastChunk,
+  type WatchEvent,
+  type WatchSelector,
+} from '@lockstep/client';
+import {
+  deniedAmong,
+  doubtOfTypes,
+  isAlwaysText,
+  jobOfKey,
+  shapeName,
+  typeOf,
+  unknownKind,
+} from '@lockstep/client/internal';
+import {
+  arrayFromBytes,
+  type ByteString,
+  bytesFromArray,
+  noLease,
+  schemaKeyStart,
+} from '@lockstep/client/protocol';
+import { bytesOfText, compareBytes } from '../bytes.ts';
+import {
+  byName,
+  type Content,
+  type Entries,
+  isSameKind,
+  merged,
+  only,
+  reordered,
+  typedValue,
+} from '../entries/entries.ts';
+import { currentKey, type Folder, readEntries, settingsAmong } from '../entries/read-entries.ts';
+import { writeEntries } from '../entries/write-entries.ts';
+import { listed, printable, printableText, textOf } from '../printable.ts';
+import {
+  type Comparison,
+  type Difference,
+  isOfShape,
+  keyIn,
+  type Range,
+  recordsAmong,
+  sideBySide,
+  type Target,
+  withValues,
+} from './diff.ts';
+import { StoredKeys, type StoredPair } from './stored-keys.ts';
+
+export interface RevertRequest {
+  readonly selector: Range;
+  /** A revision or a time. */
+  readonly moment: number | Date;
+  /** Undo only what was changed from the moment until this revision. */
+  readonly until?: number | undefined;
+  /** Selects the revisions of the change, if others lie between them. */
+  readonly isOwn?: ((revision: number) => boolean) | undefined;
+  /** Whether to reset the known keys if the store no longer knows all. */
+  readonly isPartial: boolean;
+  /** Called with a sentence for each key that stays as it is, may be missing, or may lose its type. */
+  note(sentence: string): void;
+}
+
+/** The store no longer knows all keys of a moment. */
+export class ForgottenError extends Error {}
+
+/** Compares keys with their values and types at an earlier moment. */
+export async function revertComparison(
+  client: Client,
+  request: RevertRequest,
+): Promise<Comparison> {
+  const { selector, until } = request;
+  const { revision } = (await client.range(selector, { countOnly: true })).header;
+  const target = new PastKeys(new KeyHistory(client), request);
+  const past = await target.state();
+  const keys = new StoredKeys(client, { selector, revision });
+  const values = await settingsAmong(keys.pairs(), selector);
+  const now = { keys, folder: await readEntries(selector, values, currentKey(client, revision)) };
+  const origin = past.folder;
+  const comparison: Comparison<StoredPair> = {
+    selectors: [selector],
+    revision,
+    target,
+    includes: (one) => target.includes(one),
+  };
+  const keyOf = (name: string): Uint8Array => bytesOfText(origin.prefix + name);
+  if (until === undefined) {
+    target.noteDoubt(origin, now.folder, () => true);
+    const staying = only(now.folder.entries, ({ name }) => target.hasForgotten(keyOf(name)));
+    const forms = new Map([...(staying.size > 0 ? now.folder.forms : []), ...origin.forms]);
+    const entries = withStaying(origin.entries, staying, now.folder.entries);
+    return writeEntries(client, comparison, now.folder, { entries, forms, origin });
+  }
+  const changed = new PastKeys(new KeyHistory(client), { ...request, moment: until });
+  const after = await changed.state();
+  const undone = await keysToUndo(
+    withTypes(past),
+    withTypes(after),
+    withTypes(now),
+    await keysOfOthers(client, request),
+  );
+  const schemas = await schemasToUndo(client, request, revision);
+  if (undone.size + schemas.size + reordered(origin.entries, after.folder.entries).length === 0)
+    throw new Error(
+      'that change did not affect these keys; list their revisions with "lockstep history KEY"',
+    );
+  const isUndone = (key: Uint8Array): boolean => undone.has(bytesFromArray(key));
+  const ofChange: Comparison<StoredPair> = {
+    ...comparison,
+    target: {
+      // Later changes of other keys do not matter.
+      async *pairs() {
+        for await (const pair of target.pairs()) if (isUndone(pair.key)) yield pair;
+      },
+      values: (keys) => target.values(keys),
+    },
+    includes: (one) => isUndone(keyIn(one)) && target.includes(one),
+  };
+  target.noteDoubt(origin, now.folder, (name) => isUndone(keyOf(name)));
+  const wanted = withoutChange(
+    origin,
+    after.folder,
+    now.folder,
+    (name) => isUndone(keyOf(name)) && !target.hasForgotten(keyOf(name)),
+  );
+  return withValues(
+    await writeEntries(client, ofChange, now.folder, { ...wanted, origin }),
+    schemas,
+  );
+}
+
+/** Adds entries to the earlier ones, at the places that they have now. */
+function withStaying(earlier: Entries, staying: Entries, now: Entries): Entries {
+  if (staying.size === 0) return earlier;
+  const places = [...now.keys()].flatMap((name) => staying.get(name) ?? earlier.get(name) ?? []);
+  return merged(byName(places), earlier);
+}
+
+/** Returns the present content without what changed from `before` to `after`. */
+function withoutChange(
+  before: Folder,
+  after: Folder,
+  now: Folder,
+  isUndone: (name: string) => boolean,
+): Content {
+  const earlier = [...before.entries.values()].flatMap((old) => {
+    const [changed, entry] = [after.entries.get(old.name), now.entries.get(old.name)];
+    const isUntouched =
+      entry?.text === old.text &&
+      changed?.text === old.text &&
+      changed.document === entry.document &&
+      isSameKind(changed.kind, entry.kind) &&
+      typeOf(typedValue(old)) === typeOf(typedValue(entry));
+    return isUndone(old.name) || isUntouched ? old : (entry ?? []);
+  });
+  const restored = byName(earlier);
+  const present = byName(
+    [...now.entries.values()].flatMap(
+      (entry) => restored.get(entry.name) ?? (isUndone(entry.name) ? [] : entry),
+    ),
+  );
+  const hasLaterOrder = reordered(after.entries, now.entries).length > 0;
+  const entries = hasLaterOrder ? merged(restored, present) : merged(present, restored);
+  const used = new Set([...entries.values()].map(({ document }) => document));
+  const forms = new Map(now.forms);
+  for (const folder of new Set([...before.forms.keys(), ...after.forms.keys()])) {
+    const form = before.forms.get(folder);
+    const isReset = isUndone(folder + shapeName);
+    if (form !== undefined && (isReset || !forms.has(folder))) forms.set(folder, form);
+    else if (isReset && (folder === '' || !used.has(folder))) forms.delete(folder);
+  }
+  return { entries, forms };
+}
+
+/** Returns the earlier values of those schemas of a folder that a change has written. */
+async function schemasToUndo(
+  client: Client,
+  request: RevertRequest,
+  revision: number,
+): Promise<Map<string, string | undefined>> {
+  const schemas = new Map<string, string | undefined>();
+  const { selector: folder, moment, until = 0 } = request;
+  if ('key' in folder || schemaKeyStart.startsWith(folder.prefix)) return schemas;
+  const all = { prefix: schemaKeyStart + folder.prefix };
+  const denied = await deniedAmong(client, [all, all.prefix]);
+  if (denied.length === 2) return schemas;
+  const selector = denied.length === 0 ? all : { key: all.prefix };
+  const own = { ...request, selector, isPartial: true, note: () => {} };
+  const [before, after] = [moment, until].map(
+    (one) => new PastKeys(new KeyHistory(client), { ...own, moment: one }),
+  ) as [PastKeys, PastKeys];
+  const now = new StoredKeys(client, { selector, revision });
+  for (const id of await keysToUndo(before, after, now, await keysOfOthers(client, own))) {
+    const key = arrayFromBytes(id);
+    const [value] = await before.values([key]);
+    if (!before.hasForgotten(key)) schemas.set(textOf(key) ?? '', value && textOf(value));
+  }
+  return schemas;
+}
+
+type Pairs = Pick<Target<StoredPair>, 'pairs'>;
+
+/** The selected keys at one moment. */
+interface State {
+  readonly keys: Pairs;
+  readonly folder: Folder;
+}
+
+/** Returns the pairs with the type after each value, so that another type is a difference. */
+function withTypes({ keys, folder }: State): Pairs {
+  return {
+    async *pairs() {
+      for await (const pair of keys.pairs()) {
+        const entry = folder.entries.get(textOf(pair.key)?.slice(folder.prefix.length) ?? '');
+        const text = textOf(pair.value);
+        if (entry === undefined || text === undefined) yield pair;
+        else yield { ...pair, value: bytesOfText(`${text} ${typeOf(typedValue(entry))}`) };
+      }
+    },
+  };
+}
+
+/**
+ * Returns the keys that other clients have written between the revisions of a change.
+ * @throws Error if the change has written one of them, too.
+ */
+async function keysOfOthers(client: Client, request: RevertRequest): Promise<Set<ByteString>> {
+  const { isOwn } = request;
+  const [own, keys] = [new Set<ByteString>(), new Set<ByteString>()];
+  if (isOwn === undefined) return keys;
+  for await (const { revision, kv } of eventsOfChange(client, request))
+    (isOwn(revision) ? own : keys).add(bytesFromArray(kv.keyBytes));
+  refuseChangedAgain([...keys].filter((key) => own.has(key)).map(arrayFromBytes));
+  return keys;
+}
+
+/** Yields the events from the first to the last revision of a change, the latest first. */
+async function* eventsOfChange(
+  client: Client,
+  { selector, moment, until = 0 }: RevertRequest,
+): AsyncGenerator<WatchEvent, void, undefined> {
+  let before: WatchEvent | undefined;
+  for (let more = true; more; ) {
+    const options = { before, keysOnly: true, limit: 100_000 };
+    const page = await new KeyHistory(client).changes(selector, options);
+    yield* page.events.filter(({ revision }) => revision > Number(moment) && revision <= until);
+    before = page.events.at(-1);
+    more = page.more && (before?.revision ?? 0) > Number(moment);
+  }
+}
+
+/** @throws Error unless all of the keys are shapes. */
+function refuseChangedAgain(keys: readonly Uint8Array[]): void {
+  const ofValues = keys.filter((key) => !isOfShape({ key }));
+  if (ofValues.length === 0) return;
+  throw new Error(
+    `nothing was written because these keys have been modified since that change: ${listed(ofValues.map(printable), ', ')}`,
+  );
+}
+
+/** Returns the keys that a change has written. @throws Error if one was changed again. */
+async function keysToUndo(
+  before: Pairs,
+  after: Pairs,
+  now: Pairs,
+  ofOthers: ReadonlySet<ByteString>,
+): Promise<Set<ByteString>> {
+  const isEqual = (one?: Uint8Array, other?: Uint8Array): boolean =>
+    one && other ? compareBytes(one, other) === 0 : one === other;
+  const changed = new Map<ByteString, readonly [Uint8Array | undefined, Uint8Array | undefined]>();
+  for await (const [old, recent] of sideBySide(before.pairs(), ({ key }) => key, after.pairs())) {
+    const { key, lease } = old ?? (recent as StoredPair);
+    if (
+      lease === noLease &&
+      !ofOthers.has(bytesFromArray(key)) &&
+      !isEqual(old?.value, recent?.value)
+    )
+      changed.set(bytesFromArray(key), [old?.value, recent?.value]);
+  }
+  const current = new Map<ByteString, Uint8Array>();
+  for await (const { key, value } of now.pairs())
+    if (changed.has(bytesFromArray(key))) current.set(bytesFromArray(key), value);
+  const later = [...changed]
+    .filter(([key, values]) => !values.some((value) => isEqual(value, current.get(key))))
+    .map(([key]) => arrayFromBytes(key));
+  refuseChangedAgain(later);
+  for (const key of later) changed.delete(bytesFromArray(key));
+  return new Set(changed.keys());
+}
+
+class PastKeys implements Target<StoredPair> {
+  readonly #history: KeyHistory;
+  readonly #request: RevertRequest;
+  /** The oldest versions of the keys whose earlier value is unknown. */
+  readonly #unknown = new Map<string, KeyValue>();
+  readonly #createRevisions = new Map<string | undefined, number>();
+  #isComplete = true;
+
+  constructor(history: KeyHistory, request: RevertRequest) {
+    this.#history = history;
+    this.#request = request;
+  }
+
+  async *pairs(): AsyncGenerator<StoredPair, void, undefined> {
+    const isRecord = recordsAmong([this.#request.selector]);
+    for await (const chunk of this.#chunks(this.#request.selector)) {
+      this.#check(chunk);
+      for (const { keyBytes: key, valueBytes: value, lease, createRevision } of chunk.kvs) {
+        this.#createRevisions.set(textOf(key), createRevision);
+        if (!isRecord({ key, value })) yield { key, value, lease };
+      }
+    }
+  }
+
+  values(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
+    return Promise.all(
+      keys.map(async (key) => (await this.#chunks({ key }).next()).value?.kvs[0]?.valueBytes),
+    );
+  }
+
+  /** Reads the entries. A forgotten shape is replaced by its oldest known version. */
+  async state(): Promise<State> {
+    const { selector } = this.#request;
+    const values = new Map(await settingsAmong(this.pairs(), selector));
+    const needsTypes = ![...values.values()].every(isAlwaysText);
+    for (const kv of this.#unknown.values()) {
+      const shape = isOfShape({ key: kv.keyBytes }) ? await this.#withValue(kv) : undefined;
+      if (shape !== undefined) values.set(shape.key, shape.value);
+    }
+    const folder = await readEntries(selector, values, async (key) => {
+      const chunk = (await this.#chunks({ key }).next()).value;
+      const oldest = chunk?.unknown[0];
+      if (oldest === undefined) return chunk?.kvs[0]?.valueBytes;
+      if (needsTypes) this.#startsAt(oldest);
+      return (await this.#withValue(oldest))?.valueBytes;
+    });
+    return { keys: this, folder };
+  }
+
+  async #withValue({ keyBytes: key, modRevision }: KeyValue): Promise<KeyValue | undefined> {
+    return (await this.#history.at({ key }, modRevision).next()).value?.kvs[0];
+  }
+
+  /** Warns if a value gets its old bytes back, but its type is in a shape that the user cannot read. */
+  noteDoubt(past: Folder, now: Folder, isReverted: (name: string) => boolean): void {
+    const { prefix, entries, hidden } = past;
+    const untyped = only(entries, ({ kind }) => kind === unknownKind);
+    const values = new Map([...untyped].map(([name, { text }]) => [name, text]));
+    const createRevisionOf = (name: string): number =>
+      this.#createRevisions.get(prefix + name) ?? 0;
+    const doubt = doubtOfTypes(
+      prefix,
+      { values, outer: undefined, createRevisionOf },
+      hidden,
+      (name) => isReverted(name) && now.entries.get(name)?.text !== values.get(name),
+    );
+    if (doubt !== undefined) this.#request.note(printableText(doubt));
+  }
+
+  hasForgotten(key: Uint8Array): boolean {
+    return this.#unknown.size > 0 && this.#unknown.has(key.join());
+  }
+
+  includes({ type, current, target }: Difference<StoredPair>): boolean {
+    if (current !== undefined && current.lease !== noLease) {
+      if (type === 'change')
+        this.#request.note(
+          `skipped ${printable(current.keyBytes)}, which is attached to lease ${current.lease}`,
+        );
+      return false;
+    }
+    if (type === 'delete') return !this.hasForgotten(current.keyBytes);
+    if (type === 'change' || target.lease === noLease) return true;
+    // Without its lease, the key of a process that has ended would stay for ever.
+    this.#request.note(
+      `skipped ${printable(target.key)}, which was attached to lease ${target.lease}`,
+    );
+    return false;
+  }
+
+  async *#chunks(selector: WatchSelector): AsyncGenerator<PastChunk, undefined, undefined> {
+    const { moment } = this.#request;
+    try {
+      yield* this.#history.at(selector, moment);
+    } catch (error) {
+      if (!(error instanceof CompactedError) || error.compactRevision === 0) throw error;
+      throw new Error(
+        `revision ${moment} has been compacted; the oldest available revision is ${error.compactRevision}`,
+      );
+    }
+  }
+
+  /** @throws ForgottenError */
+  #check({ unknown, complete }: PastChunk): void {
+    for (const kv of unknown) {
+      this.#unknown.set(kv.keyBytes.join(), kv);
+      // A job writes its record so often that the history may not reach back far.
+      if (jobOfKey(kv.wireKey) !== undefined && 'prefix' in this.#request.selector) continue;
+      // The store does not keep the history of keys with a lease.
+      if (kv.lease === '0') this.#startsAt(kv);
+    }
+    if (!complete && this.#isComplete) this.#forgotten('keys deleted since then may be missing');
+    this.#isComplete &&= complete;
+  }
+
+  #startsAt({ keyBytes: key, modRevision }: KeyValue): void {
+    this.#forgotten(
+      `the history of ${printable(key)} starts at revision ${modRevision}`,
+      isOfShape({ key })
+        ? ', so the types from that revision are used'
+        : ', so it is left unchanged',
+    );
+  }
+
+  #forgotten(what: string, consequence = ''): void {
+    const { moment, isPartial, note } = this.#request;
+    if (isPartial) return note(what + consequence);
+    const when = moment instanceof Date ? 'that time' : `revision ${moment}`;
+    throw new ForgottenError(`the store no longer has complete history for ${when}: ${what}`);
+  }
+}

@@ -1,0 +1,84 @@
+import {
+  type Client,
+  CompactedError,
+  type LeaseId,
+  op,
+  type WatchSelector,
+} from '@lockstep/client';
+import { bytesOfText } from '../bytes.ts';
+import type { Target, TargetPair } from './diff.ts';
+
+export interface StoredPair extends TargetPair {
+  readonly lease: LeaseId;
+}
+
+interface Source {
+  readonly selector: WatchSelector;
+  /** 0 for the current revision. */
+  readonly revision: number;
+  /** The start of each key, and what replaces it in the target. The range must then have keys. */
+  readonly moved?: { readonly from: string; readonly to: string };
+}
+
+/** The keys of a range as they were at a revision, also below another prefix. */
+export class StoredKeys implements Target<StoredPair> {
+  readonly #client: Client;
+  readonly #selector: WatchSelector;
+  readonly #moved: Source['moved'];
+  #revision: number;
+
+  constructor(client: Client, { selector, revision, moved }: Source) {
+    this.#client = client;
+    this.#selector = selector;
+    this.#revision = revision;
+    this.#moved = moved;
+  }
+
+  async *pairs(): AsyncGenerator<StoredPair, void, undefined> {
+    const scan = this.#client.scan(this.#selector, { revision: this.#revision });
+    let isEmpty = true;
+    try {
+      for await (const { keyBytes, valueBytes: value, lease } of scan) {
+        isEmpty = false;
+        yield { key: this.#targetOf(keyBytes), value, lease };
+      }
+    } catch (error) {
+      throw this.#explained(error);
+    }
+    this.#revision = scan.revision ?? this.#revision;
+    if (isEmpty && this.#moved !== undefined) {
+      throw new Error(`no key starts with "${this.#moved.from}"`);
+    }
+  }
+
+  async values(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
+    const revision = this.#revision;
+    try {
+      const { results } = await this.#client.txn({
+        success: keys.map((key) => op.get(this.#sourceOf(key), { revision })),
+      });
+      return results.map(({ kv }) => kv?.valueBytes);
+    } catch (error) {
+      throw this.#explained(error);
+    }
+  }
+
+  #targetOf(key: Uint8Array): Uint8Array {
+    return this.#moved === undefined ? key : replaced(key, this.#moved.from, this.#moved.to);
+  }
+
+  #sourceOf(key: Uint8Array): Uint8Array {
+    return this.#moved === undefined ? key : replaced(key, this.#moved.to, this.#moved.from);
+  }
+
+  #explained(error: unknown): unknown {
+    if (!(error instanceof CompactedError) || error.compactRevision === 0) return error;
+    return new Error(
+      `revision ${this.#revision} has been compacted; the oldest available revision is ${error.compactRevision}`,
+    );
+  }
+}
+
+function replaced(key: Uint8Array, start: string, by: string): Uint8Array {
+  return Uint8Array.from([...bytesOfText(by), ...key.subarray(bytesOfText(start).length)]);
+}

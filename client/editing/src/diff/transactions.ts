@@ -1,0 +1,170 @@
+/** Divides changes into transactions that the store takes. */
+
+import {
+  type Client,
+  compare,
+  DeniedError,
+  LockstepError,
+  type Operation,
+  op,
+} from '@lockstep/client';
+import { limitsOf } from '@lockstep/client/internal';
+import { bytesFromArray, limits, schemaKeyStart } from '@lockstep/client/protocol';
+import { ShapeSteps } from '../entries/shape-steps.ts';
+import { printable } from '../printable.ts';
+import { type Change, type Difference, isOfShape, type Plan, type Room } from './diff.ts';
+
+/** For a server that does not tell its limits. It may be a gateway, which adds operations. */
+const usualRoom: Room = { requestBytesMax: limits.requestBytesMax, txnOperationsMax: 120 };
+/** The conditions of a large transaction may take six times their size in a request. */
+const largeBytesMax = limits.frameBytesMax - 256 * 1024;
+
+export async function roomAt(client: Client): Promise<Room> {
+  return (await limitsOf(client)) ?? usualRoom;
+}
+
+/** Leaves room for the conditions of other keys. */
+export function guardedBytesMax({ requestBytesMax }: Room): number {
+  return requestBytesMax - Math.min(64 * 1024, requestBytesMax / 8);
+}
+
+/** Returns the size of the largest value of a key that fits in a transaction with its guard. */
+export function valueBytesMax(key: Uint8Array, { requestBytesMax }: Room): number {
+  return requestBytesMax - sizeOf([{ key, bytes: 0 }]);
+}
+
+/** A key is in its condition and in its write, and a range of its folder in another condition. */
+export function sizeOf(changes: readonly Pick<Change, 'key' | 'bytes'>[]): number {
+  return changes.reduce((sum, { key, bytes }) => sum + 3 * key.length + bytes, 0);
+}
+
+export function isLarge(changes: readonly Change[], room: Room): boolean {
+  return changes.length > room.txnOperationsMax || sizeOf(changes) > room.requestBytesMax;
+}
+
+/**
+ * Divides changes into as few transactions as the store takes.
+ * @throws Error if a value is too large.
+ */
+export async function transactionsFor(
+  client: Client,
+  changes: readonly Change[],
+  ofShapes: readonly Difference[],
+): Promise<Pick<Plan, 'transactions' | 'room'>> {
+  let room = await roomAt(client);
+  for (const change of changes) refuseTooLarge(change, room);
+  const ranked = changes
+    .map((change) => ({ change, rank: rankOf(change) }))
+    .sort((one, other) => one.rank - other.rank)
+    .map(({ change }) => change);
+  const [first] = ranked;
+  if (first === undefined) return { transactions: [], room };
+  if (!isLarge(changes, room)) return { transactions: [ranked], room };
+  const takes = (request: Rehearsal): Promise<boolean> =>
+    rehearse(client, first.key, request).then(
+      () => true,
+      (error: unknown) => {
+        if (error instanceof DeniedError) return true;
+        if (error instanceof LockstepError && refusals.includes(error.code)) return false;
+        throw error;
+      },
+    );
+  const success = [op.delete(first.key)];
+  const fitsLarge =
+    changes.length <= limits.largeTxnWritesMax &&
+    changes.reduce((sum, { wireBytes }) => sum + wireBytes, 0) <= largeBytesMax;
+  if (fitsLarge && (await takes({ success, large: true }))) return { transactions: [ranked], room };
+  const reads = ranked
+    .slice(1, limits.txnOperationsMax)
+    .map(({ key }) => op.get(key, { keysOnly: true }));
+  if (room === usualRoom && (await takes({ success: [...success, ...reads] }))) room = limits;
+  return { transactions: batchesOf(ranked, room, ofShapes), room };
+}
+
+function refuseTooLarge({ key, bytes }: Change, room: Room): void {
+  const most = valueBytesMax(key, room);
+  if (bytes <= most) return;
+  const advice = isOfShape({ key }) ? `; ${divideDocument}` : '';
+  throw new Error(
+    `nothing was written: the value of ${printable(key)} is ${bytes} bytes, but the limit is ${most}${advice}`,
+  );
+}
+
+const divideDocument =
+  'this key lists every name in the file, so import each section separately into its own folder';
+
+/** How gateways and members of version 1.0 refuse what they do not take. */
+const refusals: readonly string[] = ['too_many_operations', 'unsupported', 'invalid_params'];
+
+interface Rehearsal {
+  readonly success: readonly Operation<unknown>[];
+  readonly large?: true;
+}
+
+/** Sends operations under a false condition. The store still checks their number and the rights. */
+async function rehearse(
+  client: Client,
+  key: Uint8Array | string,
+  request: Rehearsal,
+): Promise<void> {
+  await client.txn({ compare: [compare.version(key, '<', 0)], ...request });
+}
+
+/** Returns whether the user may write these keys, without changing one. */
+export async function mayWrite(client: Client, keys: readonly Uint8Array[]): Promise<boolean> {
+  const most = keys.length > 1 ? (await roomAt(client)).txnOperationsMax : 1;
+  try {
+    for (let at = 0; at < keys.length; at += most) {
+      const some = keys.slice(at, at + most);
+      await rehearse(client, some[0] ?? '', { success: some.map((key) => op.delete(key)) });
+    }
+    return true;
+  } catch (error) {
+    if (error instanceof DeniedError) return false;
+    throw error;
+  }
+}
+
+/** In this order, a renamed key always exists, and no schema is set for a half-written folder. */
+function rankOf(change: Change): number {
+  const isSchema = bytesFromArray(change.key).startsWith(schemaKeyStart);
+  if (change.type === 'delete') return isSchema ? 3 : isOfShape(change) ? 5 : 4;
+  return isSchema ? 2 : isOfShape(change) ? 0 : 1;
+}
+
+/**
+ * Divides changes into batches, each with the shapes that give its values their types.
+ * @throws Error if a value and its type do not fit in one batch.
+ */
+export function batchesOf(
+  changes: readonly Change[],
+  room: Room,
+  ofShapes: readonly Difference[] = [],
+): (readonly Change[])[] {
+  if (!isLarge(changes, room)) return changes.length === 0 ? [] : [changes];
+  const steps = new ShapeSteps(changes, ofShapes);
+  const batches: Change[][] = [];
+  let batch = new Set<Change>();
+  let bytes = 0;
+  const close = (): void => {
+    const written = steps.take([...batch]);
+    const [first] = written;
+    if (first !== undefined && isLarge(written, room))
+      throw new Error(
+        `nothing was written: ${printable(first.key)} and its new type do not fit in one transaction; delete that key first`,
+      );
+    if (first !== undefined) batches.push(written);
+    [batch, bytes] = [new Set(), 0];
+  };
+  for (const group of steps.groups()) {
+    const more = (): Change[] => group.filter((one) => !batch.has(one));
+    const isFull =
+      batch.size + more().length > room.txnOperationsMax ||
+      bytes + sizeOf(more()) > guardedBytesMax(room);
+    if (isFull) close();
+    bytes += sizeOf(more());
+    for (const one of group) batch.add(one);
+  }
+  close();
+  return batches;
+}

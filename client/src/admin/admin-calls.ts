@@ -1,0 +1,23 @@
+import {
+  isIdempotent,
+  type MethodName,
+  type ParamsOf,
+  type ResultOf,
+} from '@lockstep/client/protocol';
+import type { CallOptions } from '../calls/call.ts';
+import { wireOf } from '../core/wire.ts';
+
+type OperatorCall = <Name extends MethodName>(
+  method: Name,
+  params: ParamsOf<Name>,
+  options: CallOptions,
+) => Promise<ResultOf<Name>>;
+
+/**
+ * Returns a function that can call any method, unlike {@link Wire.requests}. Kept separate from the client to reduce
+ * the size of its browser bundle.
+ */
+export function operatorCalls(client: object): OperatorCall {
+  const { requests } = wireOf(client);
+  return (method, params, options) => requests.call(method, params, options, !isIdempotent(method));
+}

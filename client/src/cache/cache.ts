@@ -1,0 +1,517 @@
+import { inBackground } from '#platform';
+import type { Clock } from '../base/clock.ts';
+import { startTimeout } from '../base/timeout.ts';
+import type { CallOptions } from '../calls/call.ts';
+import type { Client } from '../core/client.ts';
+import { type Wire, wireOf } from '../core/wire.ts';
+import { ClosedError, DeadlineError, type LockstepError } from '../errors/errors.ts';
+import {
+  type Bytes,
+  type KeyValue,
+  keyId,
+  type Selector,
+  toWireBytes,
+  wireSelector,
+} from '../kv/key-value.ts';
+import { checkedOptions, checkedValues, type OptionRules, rule } from '../options/option-rules.ts';
+import { warn, warnOnce } from '../options/option-warnings.ts';
+import { type DecodeOptions, decoded, isKeyOfTypes, type SpaceRange } from '../space/space-keys.ts';
+import { describeFailures, type Failures, unavailable } from '../transport/connection-failures.ts';
+import { type LockFilterOption, lockFilter } from '../watch/lock-filter.ts';
+import { RevisionWaiters } from '../watch/revision-waiters.ts';
+import { Watch, type WatchEvent } from '../watch/watch.ts';
+import type { OpenWatch } from '../watch/watcher.ts';
+import { type DefaultsOption, type DefaultValues, defaultValues } from './default-values.ts';
+import { type KeyChanges, wholeRevisions } from './follow.ts';
+import { CopyCheck } from './restore-check.ts';
+
+export interface CacheOptions extends CallOptions, LockFilterOption, DefaultsOption {
+  readonly keysOnly?: boolean | undefined;
+}
+
+const optionRules: OptionRules<CacheOptions & DecodeOptions> = {
+  timeoutMs: rule.orText(rule.ms),
+  signal: rule.signal,
+  keysOnly: rule.flag,
+  withoutLocks: rule.flag,
+  defaults: true,
+  onDecodeError: true,
+};
+
+/** Failovers and restarts take less time, and need no attention. */
+const outageWarningMs = 30_000;
+
+export interface CacheChange<Entry> {
+  /** For a delete, only the key and revision are set. */
+  readonly kv: KeyValue;
+  readonly entry: Entry | undefined;
+}
+
+interface Slot<Entry> {
+  readonly kv: KeyValue;
+  readonly entry: Entry;
+}
+
+/** An iteration over {@link LiveCache.changes}. `dirty` holds the keys that it has not yet yielded. */
+interface Reader {
+  readonly dirty: Map<string, KeyValue>;
+  wake: (() => void) | undefined;
+}
+
+/** The part of a {@link Space} that {@link LiveCache.open} uses. */
+export interface CacheOrigin<Entry> {
+  readonly client: Client;
+  selector(range: SpaceRange): Selector;
+  readonly shape: (kv: KeyValue) => Entry;
+}
+
+export interface CacheSource<Entry> {
+  readonly watch: Watch;
+  readonly clock: Clock;
+  readonly timeoutMs: number;
+  /** Returns undefined to keep the previous entry. */
+  shape(kv: KeyValue): Entry | undefined;
+  /** Returns true if the event should be skipped. */
+  ignores?(event: WatchEvent): boolean;
+  readonly withDefaults?: DefaultValues | undefined;
+  readonly copy?: CopyCheck | undefined;
+  /** Called before these changes are applied to the cache. */
+  readonly beforeChanges?: ((changes: KeyChanges) => void) | undefined;
+  /** @internal Called once if the cache stays stale and the store has not rejected its watch. */
+  readonly onOutage?: (() => void) | undefined;
+  describe(): string;
+}
+
+type State =
+  | { readonly kind: 'current' }
+  /** Without a refusal, the client waits for a member. */
+  | { readonly kind: 'stale'; readonly since: number; readonly refusal?: LockstepError | undefined }
+  | { readonly kind: 'closed'; readonly since: number; readonly reason: unknown };
+
+/**
+ * An in-memory copy of a key range, kept up to date by a watch, even across reconnects and
+ * compactions. All entries reflect a single {@link revision}, which decreases only if the store is
+ * restored from a backup or loses its data. The metadata key where imports record value types is
+ * excluded.
+ *
+ * A cache runs until your code stops it by calling `close`, closing the client, aborting the
+ * `signal` passed to `open`, or throwing from `onDecodeError`. In the last two cases, later reads
+ * throw the abort reason or the error.
+ */
+export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
+  readonly #source: CacheSource<Entry>;
+  readonly #slots = new Map<string, Slot<Entry>>();
+  readonly #readers = new Set<Reader>();
+  readonly #listeners = new Set<() => void>();
+  readonly #waiters: RevisionWaiters;
+  #revision = 0;
+  #state: State;
+  #checking: AbortController | undefined;
+  #cancelOutageTimer: (() => void) | undefined;
+
+  /**
+   * Resolves once the whole range has been loaded. When opened on a space, entries are decoded, but
+   * `get` and `has` still take the full key: `space.key(name)`.
+   * @throws UnavailableError on timeout; DeniedError; the signal's abort reason.
+   */
+  static open(client: Client, range: Selector, options?: CacheOptions): Promise<LiveCache>;
+  static open<Shaped>(
+    space: CacheOrigin<Shaped>,
+    range: SpaceRange,
+    options?: CacheOptions & DecodeOptions,
+  ): Promise<LiveCache<Shaped>>;
+  static async open<Shaped>(
+    of: Client | CacheOrigin<Shaped>,
+    range: Selector & SpaceRange,
+    given: CacheOptions & DecodeOptions = {},
+  ): Promise<LiveCache<Shaped> | LiveCache> {
+    const options = checkedOptions('LiveCache.open()', given, optionRules);
+    const owner = { leavesOut: isKeyOfTypes, beforeChanges: warnOfLoss };
+    if (!('shape' in of)) {
+      const cache = await startCache(of, [range], options, { shape: (kv) => kv, ...owner }).opened;
+      if (cache.size === 0) warnOfFolderName(range);
+      return cache;
+    }
+    const { keysOnly, onDecodeError } = options;
+    const decode = keysOnly === true ? undefined : onDecodeError;
+    const shape = (kv: KeyValue): Shaped | undefined => decoded(of.shape(kv), decode);
+    return startCache(of.client, [of.selector(range)], options, { shape, ...owner }).opened;
+  }
+
+  constructor(source: CacheSource<Entry>) {
+    this.#source = source;
+    this.#waiters = new RevisionWaiters(source.clock);
+    this.#state = { kind: 'stale', since: source.clock.now() };
+  }
+
+  get size(): number {
+    return this.#slots.size;
+  }
+
+  get revision(): number {
+    return this.#revision;
+  }
+
+  /**
+   * True while the watch is interrupted, because the connection was lost, the member is unhealthy,
+   * or the store denies access. The cache keeps its entries and catches up
+   * automatically. A connection counts as lost after five seconds of silence. The cache emits one
+   * warning with the reason: immediately if access is denied, and otherwise after 30 seconds.
+   */
+  get isStale(): boolean {
+    return this.#state.kind !== 'current';
+  }
+
+  /** Time since the cache became stale, in milliseconds; 0 if it is up to date. */
+  get staleMs(): number {
+    return this.#state.kind === 'current' ? 0 : this.#source.clock.now() - this.#state.since;
+  }
+
+  /** Returns the entry for a key. */
+  get(key: Bytes): Entry | undefined {
+    this.#throwIfAborted();
+    return this.#slots.get(keyId(toWireBytes(key)))?.entry;
+  }
+
+  has(key: Bytes): boolean {
+    this.#throwIfAborted();
+    return this.#slots.has(keyId(toWireBytes(key)));
+  }
+
+  /** Iterates over all entries in no particular order. */
+  *entries(): Generator<Entry, void, undefined> {
+    this.#throwIfAborted();
+    for (const { entry } of this.#slots.values()) yield entry;
+  }
+
+  /**
+   * Resolves once the cache has reached `revision`. Use it to read your own writes.
+   * @throws on timeout, the store's error if it is rejecting the watch, otherwise DeadlineError;
+   * ClosedError; the signal's abort reason.
+   */
+  async waitFor(revision: number, options: CallOptions = {}): Promise<void> {
+    const { signal, timeoutMs = this.#source.timeoutMs } = checkedValues(
+      'waitFor()',
+      options,
+      optionRules,
+    );
+    signal?.throwIfAborted();
+    if (this.#state.kind === 'closed') throw this.#state.reason;
+    if (revision <= this.#revision) return;
+    const late = (): string => {
+      const why = this.isStale ? `; it is stale (${this.#source.describe()})` : '';
+      return `the cache is at revision ${this.#revision} and did not reach ${revision} within ${timeoutMs} ms${why}`;
+    };
+    const waited = this.#waiters.wait(revision, { signal, timeoutMs, late });
+    this.#askProgress();
+    await waited.catch((error: unknown) => {
+      throw (error instanceof DeadlineError && this.#refusal) || error;
+    });
+  }
+
+  /**
+   * Yields every entry, then each changed key with its latest entry, until the cache is closed.
+   * Multiple changes to a key between iterations are coalesced into one.
+   * @throws the signal's abort reason.
+   */
+  async *changes(
+    options: { readonly signal?: AbortSignal | undefined } = {},
+  ): AsyncGenerator<CacheChange<Entry>, void, undefined> {
+    const { signal } = options;
+    const dirty = new Map([...this.#slots].map(([id, { kv }]) => [id, kv]));
+    const reader: Reader = { dirty, wake: undefined };
+    const abort = (): void => reader.wake?.();
+    this.#readers.add(reader);
+    signal?.addEventListener('abort', abort, { once: true });
+    try {
+      for (;;) {
+        signal?.throwIfAborted();
+        const [next] = dirty;
+        if (next !== undefined) {
+          const [id, kv] = next;
+          dirty.delete(id);
+          yield { kv, entry: this.#slots.get(id)?.entry };
+        } else if (this.#state.kind === 'closed') {
+          this.#throwIfAborted();
+          return;
+        } else {
+          await new Promise<void>((resolve) => {
+            reader.wake = resolve;
+          });
+          reader.wake = undefined;
+        }
+      }
+    } finally {
+      this.#readers.delete(reader);
+      signal?.removeEventListener('abort', abort);
+    }
+  }
+
+  /**
+   * Calls `changed` after each revision that modifies an entry, and whenever `isStale` may have
+   * changed. Returns an unsubscribe function. An entry keeps its object identity until it changes,
+   * as React expects: `useSyncExternalStore(cache.subscribe, () => cache.get('color'))`.
+   */
+  readonly subscribe = (changed: () => void): (() => void) => {
+    // Another function each time, so that one listener can subscribe twice.
+    const listener = (): void => changed();
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  };
+
+  #notify(): void {
+    for (const listener of [...this.#listeners]) {
+      try {
+        listener();
+      } catch (error) {
+        // As with event targets, a failing listener does not affect others.
+        queueMicrotask(() => {
+          throw error;
+        });
+      }
+    }
+  }
+
+  /** Closes the watch. The entries remain readable. */
+  close(): void {
+    this.#source.watch.close();
+    this.#finish(new ClosedError('the cache is closed'));
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.close();
+  }
+
+  /**
+   * Applies watch events until the watch stops. Calls `synced` once the whole range has been
+   * loaded. Never rejects.
+   */
+  async follow(synced: () => void): Promise<void> {
+    try {
+      for await (const changes of wholeRevisions(this.#source.watch)) {
+        const { revision, events, isFirst } = changes;
+        this.#source.copy?.apply(changes);
+        this.#source.beforeChanges?.(changes);
+        for (const event of events) this.#apply(event);
+        if (isFirst) this.#revision = 0;
+        this.#reached(revision);
+        if (events.length > 0) this.#notify();
+        if (isFirst) synced();
+      }
+      this.#finish(new ClosedError('the cache is closed'));
+    } catch (error) {
+      this.#finish(error);
+    }
+  }
+
+  /** Called when a member starts or stops serving the watch. */
+  running(isRunning: boolean): void {
+    const { copy, watch } = this.#source;
+    const isResumed = this.#checking !== undefined;
+    this.#checking?.abort();
+    this.#checking = new AbortController();
+    if (!(isRunning && isResumed && copy?.isNeeded)) return this.#served(isRunning);
+    const { signal } = this.#checking;
+    void copy
+      .run(signal, () => watch.requestProgress())
+      .then(() => {
+        if (!signal.aborted) this.#served(true);
+      });
+  }
+
+  /**
+   * Called when the store rejects the watch. Returns true for the first rejection since the cache
+   * was last up to date.
+   */
+  refused(refusal: LockstepError): boolean {
+    if (this.#state.kind !== 'stale') return false;
+    const isFirst = this.#state.refusal === undefined;
+    this.#state = { ...this.#state, refusal };
+    return isFirst;
+  }
+
+  get #refusal(): LockstepError | undefined {
+    return this.#state.kind === 'stale' ? this.#state.refusal : undefined;
+  }
+
+  #served(isRunning: boolean): void {
+    if (this.#state.kind === 'closed') return;
+    const { clock, onOutage } = this.#source;
+    if (isRunning) {
+      this.#state = { kind: 'current' };
+      this.#cancelOutageTimer?.();
+      this.#askProgress();
+    } else if (!this.isStale) {
+      this.#state = { kind: 'stale', since: clock.now() };
+      this.#cancelOutageTimer = clock.after(outageWarningMs, () => {
+        if (this.#refusal === undefined) onOutage?.();
+      });
+    }
+    this.#notify();
+  }
+
+  #apply(received: WatchEvent): void {
+    const { ignores, withDefaults } = this.#source;
+    if (ignores?.(received)) return;
+    const event = withDefaults === undefined ? received : withDefaults(received);
+    if (event === undefined) return;
+    const id = keyId(event.kv.wireKey);
+    if (event.type === 'delete') this.#slots.delete(id);
+    else {
+      const entry = this.#source.shape(event.kv);
+      if (entry === undefined) return;
+      this.#slots.set(id, { kv: event.kv, entry });
+    }
+    for (const reader of this.#readers) {
+      reader.dirty.set(id, event.kv);
+      reader.wake?.();
+    }
+  }
+
+  #reached(revision: number): void {
+    if (revision <= this.#revision) return;
+    this.#revision = revision;
+    this.#waiters.reached(revision);
+  }
+
+  #askProgress(): void {
+    this.#waiters.ask(() => (this.isStale ? undefined : this.#source.watch));
+  }
+
+  #finish(reason: unknown): void {
+    if (this.#state.kind === 'closed') return;
+    this.#state = { kind: 'closed', since: this.#source.clock.now() - this.staleMs, reason };
+    this.#cancelOutageTimer?.();
+    this.#waiters.fail(reason);
+    for (const reader of this.#readers) reader.wake?.();
+    this.#notify();
+  }
+
+  #throwIfAborted(): void {
+    const state = this.#state;
+    if (state.kind === 'closed' && !(state.reason instanceof ClosedError)) throw state.reason;
+  }
+}
+
+/** What the owner of a cache decides. */
+export interface CacheOwner<Shaped> extends Pick<CacheSource<Shaped>, 'shape' | 'beforeChanges'> {
+  leavesOut?(kv: KeyValue): boolean;
+  /** Resolves with true if the next attempt may succeed, because the owner selects other ranges. Never rejects. */
+  avoidRefusal?(): Promise<boolean>;
+  /** Tells a person why the cache is stale. By default, with a warning of the process. */
+  readonly report?: ((reason: LockstepError) => void) | undefined;
+}
+
+export interface StartedCache<Shaped> {
+  readonly cache: LiveCache<Shaped>;
+  readonly watch: OpenWatch;
+  /** Settles as {@link LiveCache.open} does. */
+  readonly opened: Promise<LiveCache<Shaped>>;
+}
+
+/** Starts a cache of several ranges. The defaults are those of the first. */
+export function startCache<Shaped>(
+  client: Client,
+  selectors: readonly [Selector, ...Selector[]],
+  options: CacheOptions,
+  owner: CacheOwner<Shaped>,
+): StartedCache<Shaped> {
+  const { shape, beforeChanges, leavesOut, avoidRefusal, report = warnOfStaleness } = owner;
+  const wire = wireOf(client);
+  const { signal, keysOnly = false, timeoutMs = wire.callTimeoutMs, defaults } = options;
+  const withDefaults = defaults === undefined ? undefined : defaultValues(selectors[0], defaults);
+  const ranges = [...selectors, ...(defaults === undefined ? [] : [{ prefix: defaults }])];
+  let phase: 'reading' | 'read' | 'open' = 'reading';
+  let resolveIfOpen = (): void => {};
+  let giveUp = (_reason: unknown): void => {};
+  const watch = wire.watch(
+    ranges.map((one) => wireSelector(one)),
+    { initial: true, onCompaction: 'relist', progressNotify: true, keysOnly, signal },
+    {
+      running(isRunning) {
+        cache.running(isRunning);
+        resolveIfOpen();
+      },
+      async refused(error) {
+        if (await avoidRefusal?.()) return;
+        if (phase !== 'open') giveUp(error);
+        else if (cache.refused(error)) report(error);
+      },
+    },
+  );
+  const isOfLock = lockFilter(options);
+  const cache: LiveCache<Shaped> = new LiveCache({
+    watch: new Watch(watch, (event) => event),
+    clock: wire.clock,
+    timeoutMs,
+    shape,
+    ignores: (event) => isOfLock(event) || leavesOut?.(event.kv) === true,
+    withDefaults,
+    copy: new CopyCheck(client, () => watch.ranges, keysOnly),
+    beforeChanges,
+    onOutage: () => report(outageError(currentFailures(wire))),
+    describe: () => describeFailures(currentFailures(wire)),
+  });
+  const opened = new Promise<LiveCache<Shaped>>((resolve, reject) => {
+    const { cancel } = startTimeout(wire.clock, timeoutMs, () =>
+      giveUp(unavailable(`could not load the range within ${timeoutMs} ms`, wire.failures())),
+    );
+    giveUp = (reason) => {
+      cancel();
+      cache.close();
+      reject(reason);
+    };
+    // Resolve only while a member serves the watch, so that a new cache is not stale.
+    resolveIfOpen = () => {
+      if (phase !== 'read' || !watch.isRunning) return;
+      phase = 'open';
+      cancel();
+      resolve(cache);
+    };
+    const synced = (): void => {
+      if (phase === 'reading') phase = 'read';
+      resolveIfOpen();
+    };
+    const following = inBackground(() => cache.follow(synced));
+    // If the watch has already ended, `waitFor` rejects with the reason.
+    following.then(() => cache.waitFor(Number.MAX_SAFE_INTEGER)).catch(giveUp);
+  });
+  return { cache, watch, opened };
+}
+
+function currentFailures(wire: Wire): Failures {
+  if (!wire.isUp) return wire.failures();
+  const { endpoint = '', memberProblem: reason } = wire;
+  return reason === undefined ? [] : [[endpoint, { reason }]];
+}
+
+function outageError(failures: Failures): LockstepError {
+  const seconds = outageWarningMs / 1_000;
+  const error = unavailable(`no member has served the watch for ${seconds} seconds`, failures);
+  if (failures.some(([, { fault }]) => fault === 'foreign'))
+    error.message += '; if the cluster was replaced on purpose, restart this program';
+  return error;
+}
+
+function warnOfStaleness({ message }: LockstepError): void {
+  warn(`a LiveCache is stale and will keep its last values until it catches up: ${message}`);
+}
+
+function warnOfFolderName(range: Selector): void {
+  if (typeof range !== 'string' || !range.endsWith('/')) return;
+  const name = JSON.stringify(range);
+  warnOnce(
+    `LiveCache.open() ${range}`,
+    `LiveCache.open(): the key ${name} does not exist; to cache the folder, pass { prefix: ${name} }`,
+  );
+}
+
+function warnOfLoss({ isFirst, events }: KeyChanges): void {
+  const lost = isFirst
+    ? events.filter(({ type, kv }) => type === 'delete' && !isKeyOfTypes(kv))
+    : [];
+  if (lost.length === 0) return;
+  warn(
+    `the store was restored or lost its data, so a LiveCache dropped ${lost.length} of its keys, including ${lost[0]?.key}`,
+  );
+}

@@ -1,0 +1,96 @@
+import type { KeySelector } from '@lockstep/client/protocol';
+import { pause } from '../base/clock.ts';
+import type { StoreHistory } from '../connection/store-identity.ts';
+import type { Client } from '../core/client.ts';
+import { wireOf } from '../core/wire.ts';
+import { type KeyValue, keyId } from '../kv/key-value.ts';
+import { Scan } from '../kv/scan.ts';
+import type { KeyChanges } from './follow.ts';
+
+const retryMs = 500;
+
+/**
+ * Compares a copy of keys with a store that has no history id. A restored etcd looks like the old
+ * one to a gateway that has just started, so only the copy can show the restore.
+ */
+export class CopyCheck {
+  readonly #client: Client;
+  readonly #ranges: () => readonly KeySelector[];
+  readonly #keysOnly: boolean;
+  readonly #keys = new Map<string, KeyValue>();
+  #revision = 0;
+  /** The history from which the keys were read. */
+  #history: StoreHistory | undefined;
+  /** Stands for the connection over which the keys were read. */
+  #greeting: object | undefined;
+
+  constructor(client: Client, ranges: () => readonly KeySelector[], keysOnly: boolean) {
+    this.#client = client;
+    this.#ranges = ranges;
+    this.#keysOnly = keysOnly;
+  }
+
+  get isNeeded(): boolean {
+    return this.#mayMissRestore && wireOf(this.#client).greeting !== this.#greeting;
+  }
+
+  get #mayMissRestore(): boolean {
+    const { history } = wireOf(this.#client).store;
+    return history === this.#history && history?.historyId === undefined;
+  }
+
+  apply({ revision, events, isFirst }: KeyChanges): void {
+    if (isFirst) {
+      const { store, greeting } = wireOf(this.#client);
+      this.#history = store.history;
+      this.#greeting = greeting;
+    }
+    if (!this.#mayMissRestore) return this.#keys.clear();
+    this.#revision = revision;
+    for (const { type, kv } of events) {
+      if (type === 'put') this.#keys.set(keyId(kv.wireKey), kv);
+      else this.#keys.delete(keyId(kv.wireKey));
+    }
+  }
+
+  /**
+   * Resolves when the copy is right, or the client has been told that the store was replaced.
+   * @param moveOn asks for a later revision of the copy, because its present one may be compacted.
+   */
+  async run(signal: AbortSignal, moveOn: () => Promise<unknown>): Promise<void> {
+    const { store, clock } = wireOf(this.#client);
+    while (this.isNeeded && !signal.aborted) {
+      try {
+        const isSame = await this.#isSame(signal);
+        if (!isSame && !signal.aborted) store.checkRevision(0, this.#revision);
+        return;
+      } catch {
+        moveOn().catch(() => {});
+        await pause(clock, retryMs, signal);
+      }
+    }
+  }
+
+  async #isSame(signal: AbortSignal): Promise<boolean> {
+    const copy = new Map(this.#keys);
+    const options = { revision: this.#revision, keysOnly: this.#keysOnly, signal };
+    const found = new Set<string>();
+    const { requests, store } = wireOf(this.#client);
+    for (const range of this.#ranges()) {
+      const scan = new Scan(
+        range,
+        options,
+        () => store.seenRevision,
+        (params, signal) => requests.call('kv.scan', params, { signal }),
+      );
+      for await (const kv of scan) {
+        const id = keyId(kv.wireKey);
+        const own = copy.get(id);
+        if (own?.modRevision !== kv.modRevision) return false;
+        if (keyId(own.toJSON().value) !== keyId(kv.toJSON().value)) return false;
+        found.add(id);
+      }
+    }
+    return found.size === copy.size;
+  }
+}

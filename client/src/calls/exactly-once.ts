@@ -1,0 +1,45 @@
+import { requestLimits } from '@lockstep/client/protocol';
+import { TransientMap } from '../base/transient-map.ts';
+
+/** The request number of a write, for a client id assigned by the cluster. */
+export interface Ticket {
+  readonly ledger: Ledger;
+  readonly sequence: number;
+}
+
+/**
+ * Issues the request numbers of one client id. Limits the number of pending writes, because the cluster stores only a
+ * limited number of replies.
+ */
+export class Ledger {
+  readonly #idJson: string;
+  #next = 1;
+  readonly #open = new TransientMap<number, true>();
+
+  constructor(clientId: string) {
+    this.#idJson = JSON.stringify(clientId);
+  }
+
+  /** Returns undefined if too many writes are pending. */
+  issue(): Ticket | undefined {
+    if (this.#next - this.#lowestOpen() >= requestLimits.onceRepliesMax) return undefined;
+    const sequence = this.#next++;
+    this.#open.set(sequence, true);
+    return { ledger: this, sequence };
+  }
+
+  /** The cluster can discard the reply. */
+  settle({ sequence }: Ticket): void {
+    this.#open.delete(sequence);
+  }
+
+  /** Returns the parameter `once` as JSON. */
+  once({ sequence }: Ticket): string {
+    return `{"clientId":${this.#idJson},"sequence":${sequence},"ackedBelow":${this.#lowestOpen()}}`;
+  }
+
+  #lowestOpen(): number {
+    for (const sequence of this.#open.keys()) return sequence;
+    return this.#next;
+  }
+}

@@ -1,0 +1,241 @@
+import { type Clock, within } from '../base/clock.ts';
+import { TransientMap } from '../base/transient-map.ts';
+import { ClosedError } from '../errors/errors.ts';
+
+/**
+ * The phases of a client, in their order. A client without tasks goes from `draining` to `ending`.
+ *
+ * | phase       | waits for                          | new calls      | new locks            |
+ * | ----------- | ---------------------------------- | -------------- | -------------------- |
+ * | `open`      |                                    | yes            | yes                  |
+ * | `draining`  | the tasks that ran at `close`      | yes            | yes                  |
+ * | `finishing` | the tasks that began after `close` | yes            | only under some lock |
+ * | `ending`    | sessions and pending calls         | `lease.revoke` | no                   |
+ * | `closed`    |                                    | no             | no                   |
+ *
+ * {@link refusesCalls} and {@link admission} are the last two columns as code. Runs of jobs and
+ * terms of `election.run` start only while the client is open, and until {@link announceStop}.
+ */
+type LifeState = { readonly phase: 'open' } | Closing;
+
+interface Closing {
+  phase: 'draining' | 'finishing' | 'ending' | 'closed';
+  /** Whether a lock from `acquire` counts as a task. */
+  awaitsLocks: boolean;
+}
+
+interface Connection {
+  readonly clock: Clock;
+  readonly isUp: boolean;
+  /** Ends the watches, and resolves when no call is pending. */
+  drain(): Promise<void>;
+  close(): void;
+}
+
+const drainMsDefault = 5_000;
+const endingMsMin = 500;
+
+/** Takes a client from `open` to `closed`. All other classes read its state. */
+export class LifeCycle {
+  state: LifeState = { phase: 'open' };
+  readonly closing = new AbortController();
+  /** Made with the first task, so that a page without locks does not load its code. */
+  declare tasks?: Tasks;
+  /** The locks that are held while the client is being closed. */
+  declare locks?: Set<ClosingLock>;
+  /** See {@link announceStop}. */
+  declare stopping?: AbortController;
+  /** Until when an announced stop lets tasks finish, by the monotonic clock. */
+  declare stopsAt?: number;
+  /** The tasks that have not ended in time. */
+  declare cutOff?: readonly Task[];
+  /** For each session, the function that closes it. */
+  readonly sessions = new Set<() => Promise<void>>();
+  #closed!: Promise<boolean>;
+  #drainMs = 0;
+
+  /**
+   * Resolves with whether all tasks have ended in time. The longest `drainMs` of all calls applies,
+   * and counts from the first call.
+   */
+  async close(connection: Connection, drainMs: number | undefined): Promise<boolean> {
+    const { state } = this;
+    this.#drainMs = Math.max(this.#drainMs, drainMs ?? drainMsDefault);
+    if (state.phase === 'open') this.#closed = this.#passPhases(connection, drainMs);
+    else if (drainMs) {
+      state.awaitsLocks = true;
+      for (const lock of this.locks ?? []) lock.countAsTask();
+    }
+    await this.tasks?.endCallers();
+    return this.#closed;
+  }
+
+  async #passPhases(connection: Connection, givenMs: number | undefined): Promise<boolean> {
+    const { clock } = connection;
+    const beganAt = clock.now();
+    const leftMs = (): number => beganAt + this.#drainMs - clock.now();
+    this.#drainMs = Math.max(this.#drainMs, (this.stopsAt ?? beganAt) - beganAt);
+    const state: Closing = {
+      phase: 'draining',
+      awaitsLocks: (givenMs ?? this.stopsAt) !== undefined,
+    };
+    // Listeners of `closing` read the state, add tasks, and may call `close` again.
+    this.state = state;
+    this.closing.abort(new ClosedError());
+    for (let waitedMs = 0; waitedMs < this.#drainMs && this.tasks?.size; ) {
+      waitedMs = this.#drainMs;
+      await within(clock, leftMs(), this.tasks.drain(state));
+    }
+    this.cutOff = [...(this.tasks?.keys() ?? [])];
+    state.phase = 'ending';
+    const ends = [...[...this.sessions].map((close) => close()), connection.drain()];
+    if (this.#drainMs > 0 && connection.isUp) {
+      // Tasks that used up the time must not prevent the release of other locks.
+      const ms = Math.max(leftMs(), Math.min(this.#drainMs, endingMsMin));
+      await within(clock, ms, Promise.all(ends));
+    }
+    state.phase = 'closed';
+    connection.close();
+    return this.cutOff.length === 0;
+  }
+}
+
+/**
+ * Takes the first step of a stop: no run of a job and no term of `election.run` starts any more.
+ * Running work is asked to end only by `close`, which lets it finish until `stopsAt`.
+ */
+export function announceStop(life: LifeCycle, stopsAt: number): void {
+  life.stopsAt = stopsAt;
+  stopping(life).abort(new ClosedError());
+}
+
+export function stopping(life: LifeCycle): AbortController {
+  life.stopping ??= new AbortController();
+  return life.stopping;
+}
+
+export function namesOf(tasks: Iterable<Task> = []): readonly string[] {
+  return [...new Set([...tasks].flatMap(({ name }) => name?.() ?? []))];
+}
+
+export function refusesCalls({ state }: LifeCycle): boolean {
+  return state.phase === 'closed' || state.phase === 'ending';
+}
+
+export function isFinishing({ state }: LifeCycle): boolean {
+  return state.phase !== 'open' && state.phase !== 'draining';
+}
+
+export function awaitsLocks({ state }: LifeCycle): boolean {
+  return state.phase !== 'open' && state.awaitsLocks;
+}
+
+/**
+ * Returns a function that tells whether the present caller may still get a lock.
+ *
+ * Nothing shows which code works under a lock from `acquire`, so any call that begins while such a
+ * lock is held may belong to that work. Locks from the phase `finishing` do not count, or loops
+ * would keep each other going.
+ */
+export function admission(life: LifeCycle, caller: 'plain' | 'under a task'): () => boolean {
+  if (caller === 'under a task') return () => true;
+  const beside = awaitsLocks(life) ? [...(life.locks ?? [])].filter(({ isLate }) => !isLate) : [];
+  return () =>
+    !isFinishing(life) || beside.some((lock) => life.locks?.has(lock) && !lock.hasTask());
+}
+
+export interface HeldInClose {
+  readonly session: object;
+  /** Returns false for a lock from `acquire`, `tryAcquire` or `campaign`. */
+  hasTask(): boolean;
+  /** See {@link Task.isCaller}. */
+  isCaller(): boolean;
+  readonly name: WorkName;
+}
+
+interface ClosingLock extends HeldInClose {
+  /** Whether the lock was acquired after the phase `draining`. */
+  readonly isLate: boolean;
+  countAsTask(): void;
+}
+
+/** Adds a lock of a client that is being closed. Returns the function to call at its release. */
+export function addLock(life: LifeCycle, held: HeldInClose): () => void {
+  let end: (() => void) | undefined;
+  const countAsTask = (): void => {
+    end ??= tasksOf(life).begin(held.isCaller, held.session, held.name);
+  };
+  const lock: ClosingLock = { ...held, isLate: isFinishing(life), countAsTask };
+  if (awaitsLocks(life)) countAsTask();
+  life.locks = (life.locks ?? new Set<ClosingLock>()).add(lock);
+  return () => {
+    life.locks?.delete(lock);
+    end?.();
+  };
+}
+
+/** Adds a session. `close` must not reject. Returns a function that removes the session. */
+export function addSession(life: LifeCycle, close: () => Promise<void>): () => void {
+  if (refusesCalls(life)) void close();
+  else life.sessions.add(close);
+  return () => life.sessions.delete(close);
+}
+
+/** Returns a text such as `the lock "import"`, or undefined if other work stands for this work. */
+export type WorkName = () => string | undefined;
+
+/** Work that a closing client waits for. */
+interface Task {
+  readonly name: WorkName | undefined;
+  /** The session whose lease must not be revoked while the task runs. */
+  readonly session: object | undefined;
+  /** Only a client that is being closed waits for the end. */
+  readonly whenEnded: (() => void)[];
+  /** Returns whether the task awaits the present call of `close`, and so would wait for itself. */
+  isCaller(): boolean;
+}
+
+/** The running tasks of a client. */
+class Tasks extends TransientMap<Task, Task> {
+  /** Adds a task. Returns the function that ends it. */
+  begin(isCaller: () => boolean, session?: object, name?: WorkName): () => void {
+    const task: Task = { name, session, isCaller, whenEnded: [] };
+    this.set(task, task);
+    return () => this.#end(task);
+  }
+
+  #end(task: Task): void {
+    this.delete(task);
+    for (const resolve of task.whenEnded) resolve();
+  }
+
+  hasTaskOf(session: object): boolean {
+    return [...this.keys()].some((task) => task.session === session);
+  }
+
+  /** Ends the tasks that await the caller. A timer that a task has only created does not count. */
+  async endCallers(): Promise<void> {
+    // The functions that await the caller are known only after they have returned their promises.
+    for (let turn = 0; turn < 3; turn++) await undefined;
+    for (const task of this.keys()) if (task.isCaller()) this.#end(task);
+  }
+
+  /**
+   * Resolves when no task is left. New tasks count too, because a running task may need them, such
+   * as the jobs of a pool. The phase `finishing` keeps them from going on for ever.
+   */
+  async drain(state: Closing): Promise<void> {
+    while (this.size > 0) {
+      const ends = [...this.keys()].map(
+        ({ whenEnded }) => new Promise<void>((resolve) => whenEnded.push(resolve)),
+      );
+      await Promise.all(ends);
+      if (state.phase === 'draining') state.phase = 'finishing';
+    }
+  }
+}
+
+export function tasksOf(life: LifeCycle): Tasks {
+  life.tasks ??= new Tasks();
+  return life.tasks;
+}

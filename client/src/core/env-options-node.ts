@@ -1,0 +1,65 @@
+import { readFileSync } from 'node:fs';
+import {
+  endpointsIn,
+  type Given,
+  loginIn,
+  tlsFileIn,
+  type Variables,
+} from '../base/environment.ts';
+import { messageOf } from '../base/error-message.ts';
+import { isObject } from '../base/is-object.ts';
+import type { ClientAuth } from '../connection/login.ts';
+import { invalid } from '../errors/errors.ts';
+import type { ClientOptions } from '../kv/options.ts';
+import type { ClientTls } from '../transport/transport.ts';
+
+/** Fills in the options that are not given from the variables of the process. @throws InvalidError */
+export function withVariables(options: ClientOptions): ClientOptions {
+  if (!isObject(options)) throw invalid('Client.fromEnv() takes an options object or no arguments');
+  const { env } = process;
+  const given: ClientOptions = options;
+  return {
+    ...given,
+    endpoints: given.endpoints ?? endpointsIn(env)?.value,
+    tls: given.tls ?? tlsIn(env),
+    auth: given.auth ?? authIn(env),
+  };
+}
+
+function authIn(env: Variables): ClientAuth | undefined {
+  const login = loginIn(env);
+  if (login === undefined) return undefined;
+  const { name, password } = login;
+  if (name === '')
+    throw invalid('LOCKSTEP_USER has an empty user name; set it to NAME or NAME:PASSWORD');
+  if (password === undefined) throw invalid(`no password for user ${name}: set LOCKSTEP_PASSWORD`);
+  return { name, password };
+}
+
+/** Returns a function, because a service runs longer than its certificate is valid. */
+function tlsIn(env: Variables): (() => ClientTls) | undefined {
+  const [ca, cert, key] = [tlsFileIn(env, 'cacert'), tlsFileIn(env, 'cert'), tlsFileIn(env, 'key')];
+  if (cert && !key)
+    throw invalid(`${cert.from} requires LOCKSTEP_KEY, the certificate's private key`);
+  if (key && !cert) throw invalid(`${key.from} requires LOCKSTEP_CERT, the matching certificate`);
+  if (!ca && !cert) return undefined;
+  const readAll = (): ClientTls => ({
+    ca: ca && read(ca),
+    cert: cert && read(cert),
+    key: key && read(key),
+  });
+  // A wrong path fails at the start, not at the first call.
+  readAll();
+  return readAll;
+}
+
+function read({ value: file, from }: Given): string {
+  try {
+    const text = readFileSync(file, 'utf8');
+    // Node would take it for no file, and trust its default authorities.
+    if (text === '') throw new Error('the file is empty');
+    return text;
+  } catch (error) {
+    throw invalid(`cannot read ${file} (${from}): ${messageOf(error)}`);
+  }
+}

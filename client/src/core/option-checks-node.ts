@@ -1,0 +1,150 @@
+/** The options of a client and of its calls. Pages load none of this, to stay small; members refuse wrong parameters too. */
+
+import { isObject } from '../base/is-object.ts';
+import type { CallOptions } from '../calls/call.ts';
+import type { ConnectionSettings } from '../connection/connection.ts';
+import type { ClientOptions, CloseOptions } from '../kv/options.ts';
+import {
+  checkedOptions,
+  checkedValues,
+  type OptionRule,
+  type OptionRules,
+  rule,
+} from '../options/option-rules.ts';
+import type { WatchOptions } from '../watch/watch.ts';
+import type { LeaseRequest } from './leases.ts';
+
+const amount = rule.orText(rule.number('a number, 0 or more', (value) => value >= 0));
+
+const clientRules: OptionRules<ClientOptions> = {
+  endpoints: {
+    must: 'a string or an array of strings',
+    accepts: (value) => [value].flat().every(rule.text.accepts),
+  },
+  tls: {
+    must: 'an object or a function',
+    accepts: (value) => rule.object.accepts(value) || rule.function.accepts(value),
+    convert: (value) => (value === true ? {} : undefined),
+  },
+  callTimeoutMs: rule.ms,
+  connectTimeoutMs: rule.orText(rule.ms),
+  learnEndpoints: rule.flag,
+  waitingCallsMax: amount,
+  exactlyOnce: rule.flag,
+  // A message must not show it.
+  auth: true,
+  onLoginIgnored: rule.function,
+  connection: rule.object,
+  dial: rule.function,
+  clock: rule.object,
+};
+
+const connectionRules: OptionRules<ConnectionSettings> = {
+  baseMs: amount,
+  capMs: amount,
+  stableMs: amount,
+  silenceMs: amount,
+  leaderlessBeatsMax: amount,
+};
+
+export function checkedClientOptions(options: ClientOptions): ClientOptions {
+  const checked = checkedOptions('new Client()', options, clientRules);
+  if (checked.connection === undefined) return checked;
+  const what = 'new Client({ connection })';
+  return { ...checked, connection: checkedOptions(what, checked.connection, connectionRules) };
+}
+
+const closeRules: OptionRules<CloseOptions> = {
+  drainMs: rule.orText(rule.number('a number of milliseconds', (ms) => !Number.isNaN(ms))),
+};
+
+export function checkedCloseOptions(options: CloseOptions): CloseOptions {
+  return checkedOptions('close()', options, closeRules);
+}
+
+const callRules: OptionRules<CallOptions> = { timeoutMs: rule.ms, signal: rule.signal };
+
+/** Returns the error for wrong options of a call. */
+export function callFault(method: string, options: CallOptions): unknown {
+  try {
+    checkedValues(method, options, callRules);
+    return undefined;
+  } catch (error) {
+    return error;
+  }
+}
+
+const readyRules: OptionRules<CallOptions> = { ...callRules, timeoutMs: amount };
+
+export function checkedReadyOptions(options: CallOptions): CallOptions {
+  return checkedValues('ready()', options, readyRules);
+}
+
+/** `false` and the empty string are left out of a request, as 0 is. */
+function orOmitted({ must, accepts }: OptionRule): OptionRule {
+  return {
+    must,
+    accepts: (value) => accepts(value) || value === false || value === '' || value === 0,
+  };
+}
+
+const [count, flag] = [orOmitted(rule.wholeFrom(0)), orOmitted(rule.flag)];
+const leaseId: OptionRule = {
+  must: 'a lease ID string',
+  // The member checks the rest.
+  accepts: (value) => value === null || ['string', 'number'].includes(typeof value),
+};
+const paramRules: OptionRules = {
+  limit: count,
+  revision: count,
+  minModRevision: count,
+  maxModRevision: count,
+  minCreateRevision: count,
+  maxCreateRevision: count,
+  serializable: flag,
+  keysOnly: flag,
+  countOnly: flag,
+  prevKv: flag,
+  keys: flag,
+  ignoreValue: flag,
+  ignoreLease: flag,
+  physical: flag,
+  advance: flag,
+  noPut: flag,
+  noDelete: flag,
+  queueOnly: flag,
+  lease: orOmitted(leaseId),
+};
+
+/** Checks the options that become parameters of a request. */
+export function checkParams(options: object): void {
+  checkedValues('a request', options, paramRules);
+}
+
+const watchRules: OptionRules<Omit<WatchOptions, 'prevKv' | 'noPut' | 'noDelete' | 'keysOnly'>> = {
+  startRevision: count,
+  resume: rule.text,
+  initial: rule.flag,
+  progressNotify: rule.flag,
+  onCompaction: rule.oneOf('error', 'relist'),
+  overflow: rule.oneOf('block', 'latest', 'error'),
+  signal: rule.signal,
+  bufferBytes: amount,
+};
+
+export function checkedWatchOptions<Options extends WatchOptions>(options: Options): Options {
+  return checkedValues('watch()', options, watchRules);
+}
+
+const leaseRules: OptionRules<LeaseRequest> = { ttl: true, id: true };
+
+/** The member checks the values. */
+export function checkLeaseRequest(request: LeaseRequest): void {
+  checkedOptions('leases.grant()', request, leaseRules);
+}
+
+/** Calls `onLoginIgnored` if the error of a login says that authentication is not enabled. */
+export function reportIgnoredLogin({ onLoginIgnored }: ClientOptions, error: unknown): void {
+  const code = isObject(error) && isObject(error.data) ? error.data.code : undefined;
+  if (code === 'auth_not_enabled') onLoginIgnored?.();
+}

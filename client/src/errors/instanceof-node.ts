@@ -1,0 +1,31 @@
+import { LockstepError } from './errors.ts';
+
+/**
+ * Makes `instanceof` accept the errors of other copies of this package. A process has several copies if its
+ * packages depend on different versions, or if some of its modules are CommonJS on a Node before 20.19.
+ */
+export function acceptErrorsOfOtherCopies(): void {
+  Object.defineProperty(LockstepError, Symbol.hasInstance, { value: isInstance });
+}
+
+function isInstance(this: new () => unknown, value: unknown): boolean {
+  const inherits = Function.prototype[Symbol.hasInstance];
+  if (inherits.call(this, value)) return true;
+  const isOther =
+    value instanceof Error &&
+    'retryable' in value &&
+    'ambiguous' in value &&
+    !inherits.call(LockstepError, value);
+  // A minified class may share its name with an unrelated one.
+  return isOther && this.name.endsWith('Error') && classNames(value).includes(this.name);
+}
+
+function classNames(error: Error): string[] {
+  const names: string[] = [];
+  let prototype: unknown = Object.getPrototypeOf(error);
+  while (prototype instanceof Object) {
+    names.push(prototype.constructor.name);
+    prototype = Object.getPrototypeOf(prototype);
+  }
+  return names;
+}

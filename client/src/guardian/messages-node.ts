@@ -1,0 +1,51 @@
+/** What a holder tells its guardian: lines `NAME JSON`, of which the last of each name counts. */
+
+import type { ClientAuth } from '../connection/login.ts';
+import type { GuardedLease } from '../platform/platform.ts';
+import type { ListedProcess } from '../runtime/process-table-node.ts';
+import type { ClientTls } from '../transport/transport.ts';
+
+/** What works besides the holder. `variable` is a `NAME=value` that only the command has. */
+export type Work =
+  | { readonly kind: 'nothing' }
+  | { readonly kind: 'children' }
+  | { readonly kind: 'starting command'; readonly variable: string }
+  | { readonly kind: 'command'; readonly variable: string; readonly pid: number };
+
+export interface Orders {
+  readonly pids: { readonly holder: number; readonly guardian: number };
+  /** Null on a system that lists no processes. */
+  readonly holder: ListedProcess | null;
+  readonly work: Work;
+  /** The process group that the shell kills, or 0. The shell cannot read it from `work`. */
+  readonly group: number;
+  readonly credentials: {
+    readonly tls: ClientTls | undefined;
+    readonly auth: ClientAuth | undefined;
+  };
+  readonly endpoints: readonly string[];
+  readonly leases: readonly GuardedLease[];
+}
+
+export const orderNames: readonly (keyof Orders)[] = [
+  'pids',
+  'holder',
+  'work',
+  'group',
+  'credentials',
+  'endpoints',
+  'leases',
+];
+
+/** Returns undefined if the holder died before it had given all orders. */
+export function parseOrders(text: string): Orders | undefined {
+  // The holder may have died in the middle of the last line.
+  const lines = text.split('\n').slice(0, -1);
+  const orders: Record<string, unknown> = {};
+  for (const name of orderNames) {
+    const json = lines.findLast((line) => line.startsWith(`${name} `))?.slice(name.length + 1);
+    if (!json) return undefined;
+    orders[name] = JSON.parse(json);
+  }
+  return orders as unknown as Orders;
+}

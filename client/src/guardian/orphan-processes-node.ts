@@ -1,0 +1,61 @@
+/** Proves that a holder and its work have ended. The pipe also closes if only a thread ends. */
+import {
+  hasVariable,
+  type ListedProcess,
+  livingProcesses,
+  sendSignal,
+} from '../runtime/process-table-node.ts';
+import type { Orders, Work } from './messages-node.ts';
+
+/** Finds a command whose holder died before it could tell the id. */
+export async function withCommandFound({ work, holder }: Orders): Promise<Work> {
+  if (work.kind !== 'starting command') return work;
+  const first = await oldestWith(work.variable, (await processesSince(holder)) ?? []);
+  return first ? { kind: 'command', variable: work.variable, pid: first.session } : work;
+}
+
+/** Kills what is left of a command. Returns what may still work, or undefined if nothing does. */
+export async function endWork(orders: Orders): Promise<string | undefined> {
+  const { pids, holder, work } = orders;
+  const group = work.kind === 'command' ? sendSignal(-work.pid, 'SIGKILL') : 'gone';
+  const all = await processesSince(holder);
+  const survivor = all && (await survivorOf(orders, all));
+  if (survivor !== undefined) return `its process ${survivor.pid}`;
+  // Only the list tells a zombie from a living process.
+  const mayLive = (answer: typeof group): boolean =>
+    answer === 'refused' || (answer === 'sent' && all === undefined);
+  if (work.kind === 'starting command' || mayLive(group)) return 'its command';
+  const isListed = all?.some(({ pid }) => pid === pids.holder);
+  return isListed || mayLive(sendSignal(pids.holder, 0)) ? 'the process itself' : undefined;
+}
+
+async function processesSince(holder: Orders['holder']): Promise<ListedProcess[] | undefined> {
+  const since = holder?.startedAt ?? 0;
+  return (await livingProcesses())?.filter(({ startedAt }) => startedAt >= since);
+}
+
+async function survivorOf(
+  { pids, holder, work }: Orders,
+  all: readonly ListedProcess[],
+): Promise<ListedProcess | undefined> {
+  if (work.kind === 'children') {
+    // The holder may share its session with others, so nothing is killed. Its children have been
+    // adopted by the same process as the guardian. Some, such as `timeout`, have left its group.
+    const adopter = all.find(({ pid }) => pid === pids.guardian)?.parent;
+    return all.find(({ session, parent }) => session === holder?.session && parent === adopter);
+  }
+  if (work.kind !== 'command') return undefined;
+  const left = all.filter(({ session }) => session === work.pid);
+  for (const { pid } of left) sendSignal(pid, 'SIGKILL');
+  // A process with a session of its own may be a daemon, or an installer: it is not killed.
+  return left[0] ?? oldestWith(work.variable, all);
+}
+
+async function oldestWith(
+  variable: string,
+  all: readonly ListedProcess[],
+): Promise<ListedProcess | undefined> {
+  for (const one of all.toSorted((a, b) => a.startedAt - b.startedAt || a.pid - b.pid))
+    if (await hasVariable(one, variable)) return one;
+  return undefined;
+}

@@ -1,0 +1,153 @@
+import {
+  arrayFromBytes,
+  bytesFromArray,
+  bytesFromWire,
+  type KeySelector,
+  type LeaseId,
+  noLease,
+  type WireBytes,
+  type WireKeyValue,
+  wireFromBytes,
+} from '@lockstep/client/protocol';
+import { invalid, LockstepError } from '../errors/errors.ts';
+
+export type Bytes = string | Uint8Array;
+
+/**
+ * Selects a single key, the range [key, rangeEnd), all keys with a prefix, or all keys from
+ * `fromKey` onward.
+ */
+export type Selector =
+  | Bytes
+  | { readonly key: Bytes; readonly rangeEnd?: Bytes | undefined }
+  | { readonly prefix: Bytes }
+  | { readonly fromKey: Bytes };
+
+export class KeyValue {
+  readonly wireKey: WireBytes;
+  readonly wireValue: WireBytes;
+  /** The revision at which the key was last created. */
+  readonly createRevision: number;
+  /** The revision of the key's last modification. */
+  readonly modRevision: number;
+  /** 1 after creation, incremented by each write; 0 in a delete event. */
+  readonly version: number;
+  /** The ID of the lease the key is attached to, or "0" if there is none. */
+  readonly lease: LeaseId;
+
+  readonly #writtenAt: number | undefined;
+  /** The user who wrote this version. Undefined if authentication was disabled at the time. */
+  readonly author: string | undefined;
+
+  constructor(wire: WireKeyValue) {
+    this.wireKey = wire.key;
+    this.wireValue = wire.value;
+    this.createRevision = wire.createRevision;
+    this.modRevision = wire.modRevision;
+    this.version = wire.version;
+    this.lease = wire.lease ?? noLease;
+    this.#writtenAt = wire.writtenAt;
+    this.author = wire.author;
+  }
+
+  /** The key as a string. @throws LockstepError `not_text` if it is not valid UTF-8. */
+  get key(): string {
+    return text(this.wireKey, 'key', 'keyBytes');
+  }
+
+  get keyBytes(): Uint8Array {
+    return bytesOf(this.wireKey);
+  }
+
+  /** The value as a string. @throws LockstepError `not_text` if it is not valid UTF-8. */
+  get value(): string {
+    return text(this.wireValue, 'value', 'valueBytes');
+  }
+
+  get valueBytes(): Uint8Array {
+    return bytesOf(this.wireValue);
+  }
+
+  /**
+   * When this version was written, according to a member's clock. Undefined if the store is etcd,
+   * or if some members ran an older version at the time.
+   */
+  get writtenAt(): Date | undefined {
+    const seconds = this.#writtenAt;
+    return seconds ? new Date(seconds * 1000) : undefined;
+  }
+
+  toJSON(): WireKeyValue {
+    return {
+      key: this.wireKey,
+      value: this.wireValue,
+      createRevision: this.createRevision,
+      modRevision: this.modRevision,
+      version: this.version,
+      lease: this.lease === noLease ? undefined : this.lease,
+      writtenAt: this.#writtenAt,
+      author: this.author,
+    };
+  }
+}
+
+/**
+ * Returns a map key for a wire key. The prefix is an unpaired surrogate, which no valid text starts with, so text and
+ * base64 keys never collide.
+ */
+export function keyId(wire: WireBytes): string {
+  return typeof wire === 'string' ? wire : `\ud800${wire.base64}`;
+}
+
+/** Estimates the size of a key-value pair in memory and on the wire, in bytes. */
+export function pairBytes({ wireKey, wireValue }: KeyValue): number {
+  return 100 + lengthOf(wireKey) + lengthOf(wireValue);
+}
+
+function lengthOf(wire: WireBytes): number {
+  return typeof wire === 'string' ? wire.length : wire.base64.length;
+}
+
+/**
+ * Converts bytes to text if they are valid UTF-8, else to base64.
+ * @throws InvalidError for other types, which JavaScript callers may pass.
+ */
+export function toWireBytes(bytes: Bytes): WireBytes {
+  if (typeof bytes === 'string') return bytes;
+  if (!ArrayBuffer.isView(bytes)) throw invalid(`${bytes} is not a string or Uint8Array`);
+  return wireFromBytes(bytesFromArray(bytes));
+}
+
+/** Returns a new object. @throws LockstepError `invalid_params` if the selector selects no keys. */
+export function wireSelector(selector: Selector): KeySelector {
+  if (typeof selector === 'string' || selector instanceof Uint8Array) {
+    return { key: toWireBytes(selector) };
+  }
+  if ('prefix' in selector) return { prefix: toWireBytes(selector.prefix) };
+  if ('fromKey' in selector) {
+    // Keys cannot be empty on the wire; "\0" is the lowest key.
+    const from = selector.fromKey.length === 0 ? '\0' : toWireBytes(selector.fromKey);
+    return { key: from, rangeEnd: '\0' };
+  }
+  if ('key' in selector) {
+    const { key, rangeEnd } = selector;
+    return { key: toWireBytes(key), rangeEnd: rangeEnd && toWireBytes(rangeEnd) };
+  }
+  throw invalid('the selector is invalid; use a key, { key, rangeEnd }, { prefix } or { fromKey }');
+}
+
+function text(wire: WireBytes, what: string, accessor: string): string {
+  if (typeof wire === 'string') return wire;
+  throw new LockstepError('not_text', `the ${what} is not valid UTF-8; read .${accessor} instead`);
+}
+
+const encoder = new TextEncoder();
+
+function bytesOf(wire: WireBytes): Uint8Array {
+  if (typeof wire === 'string') return encoder.encode(wire);
+  const bytes = bytesFromWire(wire);
+  if (bytes === undefined) {
+    throw new LockstepError('protocol_violation', 'the member sent invalid base64');
+  }
+  return arrayFromBytes(bytes);
+}

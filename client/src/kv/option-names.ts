@@ -1,0 +1,84 @@
+/** The names of the options of calls on keys. A page checks them too, because a member never sees a name that is dropped. */
+
+import type { CallOptions } from '../calls/call.ts';
+import { checkOptionNames } from '../options/option-warnings.ts';
+import type { WatchOptions } from '../watch/watch.ts';
+import type { Selector } from './key-value.ts';
+import type {
+  CompactOptions,
+  DeleteOptions,
+  KeepValueOptions,
+  RangeOptions,
+  ScanOptions,
+} from './options.ts';
+import { refuseCondition } from './params.ts';
+
+type Names<Options> = Readonly<Record<keyof Options, 1>>;
+type OfStep<Options> = Names<Omit<Options, keyof CallOptions | 'ifRevision'>>;
+
+const call: Names<CallOptions> = { timeoutMs: 1, signal: 1 };
+const selector = { key: 1, rangeEnd: 1, prefix: 1, fromKey: 1 };
+const read = { revision: 1, serializable: 1, limit: 1, keysOnly: 1 } as const;
+const put: OfStep<KeepValueOptions> = { lease: 1, prevKv: 1, ignoreValue: 1, ignoreLease: 1 };
+const remove: OfStep<DeleteOptions> = { prevKv: 1 };
+const range: OfStep<RangeOptions> = {
+  ...read,
+  countOnly: 1,
+  sortOrder: 1,
+  sortTarget: 1,
+  minModRevision: 1,
+  maxModRevision: 1,
+  minCreateRevision: 1,
+  maxCreateRevision: 1,
+};
+const watch: Names<WatchOptions> = {
+  initial: 1,
+  startRevision: 1,
+  resume: 1,
+  prevKv: 1,
+  keysOnly: 1,
+  noPut: 1,
+  noDelete: 1,
+  progressNotify: 1,
+  onCompaction: 1,
+  overflow: 1,
+  bufferBytes: 1,
+  signal: 1,
+};
+const write = { ...put, ifRevision: 1, ...call };
+
+const known = {
+  'put()': write,
+  'create()': write,
+  'update()': write,
+  'modify()': { lease: 1, ...call },
+  'get()': { ...range, ...call },
+  'range()': { ...range, ...call },
+  'scan()': { ...read, queueOnly: 1, ...call } satisfies Names<ScanOptions>,
+  'delete()': { ...remove, ifRevision: 1, ...call },
+  'txn()': call,
+  'watch()': { ...selector, ranges: 1, ...watch },
+  'compact()': { physical: 1, advance: 1, ...call } satisfies Names<CompactOptions>,
+  'op.put()': put,
+  'op.get()': range,
+  'op.range()': range,
+  'op.delete()': remove,
+};
+
+const hints = {
+  ttl: 'to make a key expire, attach a lease: pass { lease: (await client.leases.grant({ ttl })).id }',
+  prefix: "to select a prefix, call range() or delete() with { prefix: 'a/' } instead of a key",
+};
+
+/**
+ * Warns once of each option that a call would ignore, also of one that stands in its selector.
+ * @throws InvalidError for a condition in the selector.
+ */
+export function checkKeyOptions(what: keyof typeof known, options: object, keys?: Selector): void {
+  checkOptionNames(what, options, known[what], hints);
+  if (typeof keys !== 'object' || keys instanceof Uint8Array) return;
+  refuseCondition(keys);
+  // The fields of a class instance, such as a pair from `get`, are not misplaced options.
+  if (keys.constructor === Object)
+    checkOptionNames(`the selector passed to ${what}`, keys, selector);
+}

@@ -1,0 +1,254 @@
+import { noLease } from '@lockstep/client/protocol';
+import type { Clock } from '../base/clock.ts';
+import type { LiveCache } from '../cache/cache.ts';
+import type { CallOptions } from '../calls/call.ts';
+import type { Client } from '../core/client.ts';
+import { folderPrefix, jsonText } from '../documents/document.ts';
+import { inexactKeys } from '../documents/inexact-numbers.ts';
+import { type AgedLayer, doubtOfTypes, layeredDocument } from '../documents/layers.ts';
+import { invalid } from '../errors/errors.ts';
+import { checkedOptions, type OptionRules, rule } from '../options/option-rules.ts';
+import { warn } from '../options/option-warnings.ts';
+import { checkedClient } from '../recipe-support/client-internals.ts';
+import { mayBeRounded } from '../space/exact-numbers.ts';
+import { type FollowedFolders, followFolders, outerIn, settingsAmong } from './followed-folders.ts';
+import { LostKeys } from './lost-keys.ts';
+
+export interface DocumentOptions extends CallOptions {
+  /**
+   * A second folder that supplies any values missing from the first. If a default is a string, an
+   * overriding value that would change when parsed as a number, such as `1.20`, stays a string too.
+   */
+  readonly defaults?: string | undefined;
+}
+
+const optionRules: OptionRules<DocumentOptions> = {
+  timeoutMs: rule.ms,
+  signal: rule.signal,
+  defaults: rule.filledText,
+};
+
+const namedKeysMax = 10;
+
+interface Content<Value> {
+  readonly text: string;
+  readonly value: Value;
+  readonly omitted: readonly string[];
+}
+
+/**
+ * A folder's keys as a single object that stays up to date, the same object that `lockstep export`
+ * prints as JSON. The `Value` type is not checked at run time; set a schema on the folder to
+ * enforce it.
+ *
+ * Like a {@link LiveCache}, a document may go stale but keeps running until your code stops it.
+ */
+export class LiveDocument<Value = Record<string, unknown>> implements AsyncDisposable {
+  readonly #followed: FollowedFolders;
+  readonly #cache: LiveCache;
+  readonly #lost: LostKeys;
+  readonly #clock: Clock;
+  /** The folder, and that of the defaults. */
+  readonly #folders: readonly string[];
+  /** What the warnings of the present document are about, so that each is given once. */
+  #troubles: ReadonlySet<string> = new Set();
+  /** The keys with numbers that JavaScript cannot hold, which have had their warning. */
+  #inexact: ReadonlySet<string> = new Set();
+  #content: Content<Value> | undefined;
+  #isOutdated = true;
+
+  /**
+   * Resolves once the folder has been loaded. An empty folder yields an empty object.
+   * @throws UnavailableError on timeout; DeniedError; the signal's abort reason.
+   */
+  static async open<Value = Record<string, unknown>>(
+    client: Client,
+    folder: string,
+    given: DocumentOptions = {},
+  ): Promise<LiveDocument<Value>> {
+    const what = 'LiveDocument.open()';
+    checkedClient(what, client);
+    const { defaults, ...call } = checkedOptions(what, given, optionRules);
+    if (typeof folder !== 'string')
+      throw invalid(`${what} requires a folder, such as 'config/web/'`);
+    const prefix = folderPrefix(folder);
+    const others = defaults === undefined ? undefined : folderPrefix(defaults);
+    const folders = others === undefined ? [prefix] : [prefix, others];
+    const lost = new LostKeys(client, folders);
+    let followed: FollowedFolders | undefined;
+    followed = await followFolders(client, [prefix, others], {
+      ...call,
+      withShapes: true,
+      beforeChanges(changes) {
+        const wasComplete = lost.keys.size === 0;
+        lost.apply(changes, followed);
+        if (wasComplete && lost.keys.size > 0)
+          warn(
+            `LiveDocument for "${prefix}" is stale because the store lost its data; each value is kept until its key is written again or the folder is imported`,
+          );
+      },
+      report: ({ message }) =>
+        warn(
+          `LiveDocument for "${prefix}" is stale and will keep its last value until it catches up: ${message}`,
+        ),
+    });
+    return new LiveDocument(followed, lost, folders, client.clock);
+  }
+
+  private constructor(
+    followed: FollowedFolders,
+    lost: LostKeys,
+    folders: readonly string[],
+    clock: Clock,
+  ) {
+    this.#followed = followed;
+    this.#cache = followed.cache;
+    this.#lost = lost;
+    this.#folders = folders;
+    this.#clock = clock;
+    this.#cache.subscribe(() => {
+      this.#isOutdated = true;
+    });
+    this.#current();
+  }
+
+  /**
+   * The document at a single revision. It is frozen, and keeps its identity until it changes. If a
+   * number is too large for JavaScript to hold exactly, the document emits one warning.
+   */
+  get value(): Value {
+    return this.#current().value;
+  }
+
+  /**
+   * Keys that cannot be represented in the document: those whose value is not valid UTF-8, and the
+   * newer of two conflicting keys such as `a` and `a/b`.
+   */
+  get omitted(): readonly string[] {
+    return this.#current().omitted;
+  }
+
+  get revision(): number {
+    return this.#cache.revision;
+  }
+
+  /**
+   * Like {@link LiveCache.isStale}, but also true after the store loses its data. In that case,
+   * `value` retains each lost key until it is written again or its folder is imported.
+   */
+  get isStale(): boolean {
+    return this.#cache.isStale || this.#lost.keys.size > 0;
+  }
+
+  /**
+   * Calls `changed` shortly after `value`, `omitted` or `isStale` changes. Revisions that arrive
+   * together trigger a single call, because rebuilding a large document is expensive. Returns an
+   * unsubscribe function.
+   */
+  readonly subscribe = (changed: () => void): (() => void) => {
+    let seen = this.#state();
+    let cancel: (() => void) | undefined;
+    const compare = (): void => {
+      cancel = undefined;
+      const before = seen;
+      seen = this.#state();
+      if (seen !== before) changed();
+    };
+    const stop = this.#cache.subscribe(() => {
+      cancel ??= this.#clock.after(0, compare);
+    });
+    return () => {
+      stop();
+      cancel?.();
+    };
+  };
+
+  /** See {@link LiveCache.waitFor}. */
+  waitFor(revision: number, options?: CallOptions): Promise<void> {
+    return this.#cache.waitFor(revision, options);
+  }
+
+  /** Closes the watch. The value remains readable. */
+  close(): void {
+    this.#cache.close();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.close();
+  }
+
+  #state(): string {
+    try {
+      const { text, omitted } = this.#current();
+      return `${this.isStale} ${JSON.stringify(omitted)} ${text}`;
+    } catch (error) {
+      // The subscriber gets this error when it reads `value`.
+      return String(error);
+    }
+  }
+
+  #current(): Content<Value> {
+    if (this.#content !== undefined && !this.#isOutdated) return this.#content;
+    const omitted: string[] = [];
+    const layers = this.#folders.map((folder) => this.#layerOf(folder, omitted));
+    const { document, displaced } = layeredDocument(layers[0] as AgedLayer, layers[1]);
+    for (const name of displaced) omitted.push(this.#folders[0] + name);
+    const text = jsonText(document);
+    this.#warnOfTroubles(layers, displaced);
+    this.#warnOfInexact(
+      mayBeRounded.test(text) ? inexactKeys(document, this.#folders, layers) : new Set(),
+    );
+    const value: Value =
+      text === this.#content?.text
+        ? this.#content.value
+        : JSON.parse(text, (_, one: unknown) => Object.freeze(one));
+    this.#content = { text, value, omitted };
+    this.#isOutdated = false;
+    return this.#content;
+  }
+
+  #layerOf(folder: string, omitted: string[]): AgedLayer {
+    const lost = this.#lost.keys;
+    const values = new Map<string, string>();
+    for (const kv of settingsAmong([...this.#cache.entries(), ...lost.values()], folder)) {
+      const { wireKey: key, wireValue: value } = kv;
+      if (typeof key !== 'string' || kv.lease !== noLease) continue;
+      if (typeof value === 'string') values.set(key.slice(folder.length), value);
+      else omitted.push(key);
+    }
+    const others = new Map([...(this.#followed.formerShapes ?? []), ...lost]);
+    return {
+      values,
+      outer: outerIn(this.#cache, folder, others),
+      // A lost key gives way to any key that exists.
+      createRevisionOf: (name) =>
+        this.#cache.get(folder + name)?.createRevision ??
+        2 ** 52 + (lost.get(folder + name)?.createRevision ?? 0),
+    };
+  }
+
+  #warnOfInexact(keys: ReadonlySet<string>): void {
+    const added = [...keys].filter((key) => !this.#inexact.has(key));
+    this.#inexact = keys;
+    if (added.length === 0) return;
+    const more = added.length > namedKeysMax ? ` and ${added.length - namedKeysMax} more keys` : '';
+    warn(
+      `LiveDocument cannot represent a number in ${added.slice(0, namedKeysMax).join(', ')}${more}, which JavaScript rounds or turns into Infinity; to keep its digits, store it as a string, in double quotes`,
+    );
+  }
+
+  #warnOfTroubles(layers: readonly AgedLayer[], displaced: readonly string[]): void {
+    const [prefix] = this.#folders;
+    const troubles = new Map<string, string>();
+    for (const [at, folder] of this.#folders.entries()) {
+      const doubt = doubtOfTypes(folder, layers[at] as AgedLayer, this.#followed.hidden);
+      if (doubt !== undefined) troubles.set(`types of ${folder}`, doubt);
+    }
+    if (displaced.length > 0) {
+      const why = 'it conflicts with another key or is nested too deeply';
+      troubles.set('places', `omits ${prefix}${displaced[0]}: ${why}`);
+    }
+    for (const [id, text] of troubles) if (!this.#troubles.has(id)) warn(`LiveDocument ${text}`);
+    this.#troubles = new Set(troubles.keys());
+  }
+}

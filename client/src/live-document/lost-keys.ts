@@ -1,0 +1,88 @@
+import { noLease } from '@lockstep/client/protocol';
+import type { KeyChanges } from '../cache/follow.ts';
+import type { StoreHistory } from '../connection/store-identity.ts';
+import type { Client } from '../core/client.ts';
+import { describedFolder } from '../documents/document.ts';
+import { looksImported } from '../documents/layers.ts';
+import { describedBy, shapeOf } from '../documents/shape.ts';
+import type { KeyValue } from '../kv/key-value.ts';
+import { historyOf, isStoreRestored } from '../recipe-support/client-internals.ts';
+import { type FollowedFolders, settingsAmong } from './followed-folders.ts';
+
+/**
+ * Keeps the keys of a document that the store has lost, until they are written again or their folder
+ * is imported. A single `put` must not remove all other settings from a running program.
+ */
+export class LostKeys {
+  readonly #client: Client;
+  readonly #folders: readonly string[];
+  #keys = new Map<string, KeyValue>();
+  /** The last history that had all keys. */
+  #history: Readonly<StoreHistory> | undefined;
+
+  constructor(client: Client, folders: readonly string[]) {
+    this.#client = client;
+    this.#folders = folders;
+  }
+
+  /** The lost values, and the lost shapes that have their types. */
+  get keys(): ReadonlyMap<string, KeyValue> {
+    return this.#keys;
+  }
+
+  /** @param followed what the changes apply to; undefined while it is first loaded. */
+  apply({ events, isFirst }: KeyChanges, followed: FollowedFolders | undefined): void {
+    if (!isFirst && this.#keys.size === 0) return;
+    const history = historyOf(this.#client);
+    const puts = events.flatMap(({ type, kv }) => (type === 'put' ? kv : []));
+    if (isFirst) {
+      const all = [...this.#keys.values(), ...(followed?.cache.entries() ?? [])];
+      const [was, is] = [this.#history?.historyId, history?.historyId];
+      // A new store may tell its id only with a later heartbeat.
+      const isNewStore = was !== undefined && was !== is;
+      // A store without such ids shows its loss by an empty folder.
+      const isEmptied = (folder: string): boolean =>
+        valuesAmong(all, folder).length > 0 && valuesAmong(puts, folder).length === 0;
+      const isLoss = isNewStore || this.#folders.some(isEmptied);
+      // A gateway has no such ids, and cannot tell a restore from a loss.
+      const isRestored = (was ?? is) !== undefined && isStoreRestored(this.#client);
+      const lost = isLoss && !isRestored ? all : [];
+      this.#keys = new Map(
+        lost.flatMap((kv) => (typeof kv.wireKey === 'string' ? [[kv.wireKey, kv]] : [])),
+      );
+    }
+    const imported = this.#folders.flatMap((folder) =>
+      this.#importedParts(folder, puts, followed?.hidden ?? []),
+    );
+    for (const key of imported.length > 0 ? this.#keys.keys() : [])
+      if (imported.some((part) => key.startsWith(part))) this.#keys.delete(key);
+    for (const { wireKey } of puts) if (typeof wireKey === 'string') this.#keys.delete(wireKey);
+    if (this.#folders.some((folder) => valuesAmong(this.#keys.values(), folder).length > 0)) return;
+    this.#keys.clear();
+    this.#history = history;
+  }
+
+  /** Returns the folder, or those of its subfolders, that these writes have imported. */
+  #importedParts(folder: string, puts: readonly KeyValue[], hidden: readonly string[]): string[] {
+    if (hidden.length > 0 && looksImported(valuesAmong(puts, folder).map((kv) => kv.modRevision)))
+      return [folder];
+    return puts.flatMap((kv) => {
+      const described = typeof kv.wireKey === 'string' ? describedFolder(kv.wireKey) : undefined;
+      if (described?.startsWith(folder)) return described;
+      if (described === undefined || !folder.startsWith(described)) return [];
+      // An import further up counts only if the folder is, or was, a section of its file.
+      const hasSection = [kv, this.#keys.get(kv.key)].some((one) => {
+        const shape = typeof one?.wireValue === 'string' ? shapeOf(one.wireValue) : undefined;
+        return shape && describedBy(new Map([[described, shape]]), folder);
+      });
+      return hasSection ? folder : [];
+    });
+  }
+}
+
+function valuesAmong(keys: Iterable<KeyValue>, folder: string): KeyValue[] {
+  return settingsAmong(keys, folder).filter(
+    ({ wireKey, lease }) =>
+      typeof wireKey === 'string' && lease === noLease && describedFolder(wireKey) === undefined,
+  );
+}

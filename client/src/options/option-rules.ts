@@ -1,0 +1,143 @@
+/** The one check of options. Each function that takes options describes them in a table of rules. */
+import { isObject } from '../base/is-object.ts';
+import { invalid } from '../errors/errors.ts';
+import { checkOptionNames, warnOnce } from './option-warnings.ts';
+
+export interface OptionRule {
+  /** Completes the sentence "it must be". */
+  readonly must: string;
+  accepts(value: unknown): boolean;
+  /** Converts a value of another type with which version 1.0 worked correctly. Returns undefined for all others. */
+  readonly convert?: ((value: unknown) => unknown) | undefined;
+  readonly isRequired?: true | undefined;
+}
+
+/** `true` stands for an option whose value is checked elsewhere, or can be anything. */
+export type OptionRules<Options = Record<string, unknown>> = {
+  readonly [Name in keyof Required<Options>]: OptionRule | true;
+};
+
+function number(must: string, accepts: (value: number) => boolean): OptionRule {
+  return { must, accepts: (value) => typeof value === 'number' && accepts(value) };
+}
+
+function wholeFrom(least: number, unit = ''): OptionRule {
+  const accepts = (value: number): boolean => Number.isSafeInteger(value) && value >= least;
+  return number(`a whole number${unit}, ${least} or more`, accepts);
+}
+
+function flagOf(value: unknown): boolean | undefined {
+  if (value === 0 || value === '') return false;
+  return /^(true|yes|on|1)$/i.test(String(value)) ? true : undefined;
+}
+
+const text: OptionRule = { must: 'a string', accepts: (value) => typeof value === 'string' };
+
+export const rule = {
+  text,
+  filledText: {
+    must: 'a non-empty string',
+    accepts: (value: unknown): boolean => text.accepts(value) && value !== '',
+  },
+  texts: {
+    must: 'an object with string values',
+    accepts: (value: unknown): boolean =>
+      isObject(value) && Object.values(value).every(text.accepts),
+  },
+  flag: {
+    must: 'true or false',
+    accepts: (value: unknown): boolean => typeof value === 'boolean',
+    convert: flagOf,
+  },
+  object: { must: 'an object', accepts: isObject },
+  function: {
+    must: 'a function',
+    accepts: (value: unknown): boolean => typeof value === 'function',
+  },
+  signal: {
+    must: 'an AbortSignal, such as controller.signal',
+    accepts: (value: unknown): boolean => isObject(value) && 'aborted' in value,
+  },
+  /** Infinity stands for no limit. */
+  ms: number('a positive number of milliseconds', (ms) => ms > 0),
+  finiteMs: number('a positive, finite number of milliseconds', (ms) => ms > 0 && ms < Infinity),
+  delayMs: number('a finite number of milliseconds, 0 or more', (ms) => ms >= 0 && ms < Infinity),
+  ttl: wholeFrom(1, ' of seconds'),
+  number,
+  wholeFrom,
+  oneOf(...words: readonly string[]): OptionRule {
+    const quoted = words.map((word) => `'${word}'`);
+    const must = `${quoted.slice(0, -1).join(', ')} or ${quoted.at(-1)}`;
+    return { must, accepts: (value) => words.includes(value as string) };
+  },
+  required: (given: OptionRule): OptionRule => ({ ...given, isRequired: true }),
+  /** For a number that version 1.0 also took as text, such as a variable of the environment. */
+  orText: (given: OptionRule): OptionRule => ({
+    ...given,
+    convert: (value) =>
+      typeof value === 'string' && value.trim() !== '' ? Number(value) : undefined,
+  }),
+} as const;
+
+/**
+ * Returns the options with values of the stated types; the same object if they have them. `null` counts as omitted. Warns once
+ * of an unknown name.
+ * @param what the function, for messages: `acquire()`.
+ * @throws InvalidError with the name of an option that is wrong or missing.
+ */
+export function checkedOptions<Options extends object>(
+  what: string,
+  options: Options,
+  rules: OptionRules,
+): Options {
+  checkOptionNames(what, options ?? {}, rules);
+  const checked = checkedValues(what, options, rules);
+  for (const name in rules) {
+    const one = rules[name];
+    if (one === true || one?.isRequired !== true) continue;
+    if (checked[name as keyof Options] === undefined) throw refusal(what, name, undefined, one);
+  }
+  return checked;
+}
+
+/** Like {@link checkedOptions}, for an object that may also have the options of other functions. */
+export function checkedValues<Options extends object>(
+  what: string,
+  options: Options,
+  rules: OptionRules,
+): Options {
+  if (typeof options !== 'object' || options === null) return {} as Options;
+  let checked = options;
+  for (const name in options) {
+    const [value, one] = [options[name], rules[name]];
+    if (value === undefined || typeof one !== 'object' || one.accepts(value)) continue;
+    checked = {
+      ...checked,
+      [name]: value === null ? undefined : converted(what, name, value, one),
+    };
+  }
+  return checked;
+}
+
+function converted(what: string, name: string, value: unknown, one: OptionRule): unknown {
+  const result = one.convert?.(value);
+  if (result === undefined || !one.accepts(result)) throw refusal(what, name, value, one);
+  warnOnce(`${what} ${name}`, `${what}: ${name} is ${shown(value)}; it should be ${one.must}`);
+  return result;
+}
+
+function refusal(what: string, name: string, value: unknown, { must }: OptionRule): Error {
+  return invalid(`${what}: ${name} is ${shown(value)}; it must be ${must}`);
+}
+
+const shownMax = 40;
+
+function shown(value: unknown): string {
+  if (typeof value === 'string') {
+    return JSON.stringify(value.length > shownMax ? `${value.slice(0, shownMax)}...` : value);
+  }
+  if (typeof value === 'function') return 'a function';
+  if (typeof value === 'bigint') return `${value}n`;
+  if (Array.isArray(value)) return 'an array';
+  return typeof value === 'object' ? 'an object' : String(value);
+}

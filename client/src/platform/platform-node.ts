@@ -1,0 +1,55 @@
+import { hostname } from 'node:os';
+import { messageOf } from '../base/error-message.ts';
+import { bundleAdvice } from '../errors/errors.ts';
+import { acceptErrorsOfOtherCopies } from '../errors/instanceof-node.ts';
+import { isPermitted } from '../runtime/deno-permissions-node.ts';
+import { shared } from '../runtime/process-globals-node.ts';
+import { onStopSignal } from '../shutdown/signals-node.ts';
+import { startDebugLog } from '../tracing/debug-log-node.ts';
+import type { HttpGet } from '../transport/transport.ts';
+import type { Platform } from './platform.ts';
+
+export { checkDomain, lookUpDomain } from '../connection/dns-discovery-node.ts';
+export { withVariables } from '../core/env-options-node.ts';
+export * from '../core/option-checks-node.ts';
+export * from '../runtime/async-context-node.ts';
+export * from '../tracing/trace-node.ts';
+
+acceptErrorsOfOtherCopies();
+startDebugLog();
+
+/**
+ * The connection of each client, shared by all copies of this package in the process, so that a recipe accepts a
+ * client of another copy. The number is that of the class `Wire`: increase it with an incompatible change.
+ */
+export const connections: WeakMap<object, unknown> = shared('connections 2', () => new WeakMap());
+
+/**
+ * Uses `ws`, because it can send several frames in one system call, and because Node has no built-in WebSocket client
+ * before version 22.
+ */
+export const platform: Platform = {
+  dial: async () => (await import('../transport/transport-node.ts').catch(explainBundle)).dialNode,
+  dialDelayMsMax: 0,
+  onStopSignal,
+  guard: async (client, lease) =>
+    (await import('../guardian/guardian-node.ts')).Guardian.guard(client, lease),
+  startRenewer: async (wire, lease, events) =>
+    (await import('../session/renewal-thread-node.ts')).startRenewer(wire, lease, events),
+};
+
+function explainBundle(cause: unknown): never {
+  const advice = `add a createRequire banner to an ES module bundle, or ${bundleAdvice}`;
+  throw new Error(`cannot load the ws package: ${messageOf(cause)}; ${advice}`, { cause });
+}
+
+export const httpGet: HttpGet = async (url, options) =>
+  (await import('../transport/http-get-node.ts')).httpGet(url, options);
+
+let ownName: string | undefined;
+
+/** Returns the host and the id of this process, for people who look at its locks. */
+export function processName(): string {
+  ownName ??= `${isPermitted({ name: 'sys', kind: 'hostname' }) ? hostname() : 'unknown host'} pid ${process.pid}`;
+  return ownName;
+}

@@ -1,0 +1,46 @@
+import type { LeaseId } from '@lockstep/client/protocol';
+import type { Client } from '../core/client.ts';
+import type { Wire } from '../core/wire.ts';
+import type { HeldLease, RenewerChannel, RenewerEvents } from '../session/lease-renewer.ts';
+import type { Dial } from '../transport/transport.ts';
+
+/**
+ * The runtime-specific parts. The import `#platform` resolves to one of two files (see `imports` in package.json), so
+ * that browsers never load the code for Node.
+ */
+export interface Platform {
+  dial(): Promise<Dial>;
+  /** How long the runtime may hold back a new connection after many have failed. */
+  readonly dialDelayMsMax: number;
+  /** Stops a service at a signal, and then ends the process. Undefined in browsers. */
+  readonly onStopSignal?: (service: Service) => void;
+  /** Has a lease revoked when this process dies. Undefined in browsers. */
+  readonly guard?: (client: Client, lease: GuardedLease) => Promise<Guard>;
+  /** Starts a lease renewer in a thread. Undefined if the runtime has no worker threads. */
+  readonly startRenewer?: (
+    wire: Wire,
+    lease: HeldLease,
+    events: RenewerEvents,
+  ) => Promise<RenewerChannel>;
+}
+
+export interface Service {
+  readonly drainMs: number;
+  /** Resolves with whether the stop was clean. Never rejects. */
+  readonly stop: () => Promise<boolean>;
+  /** Returns the names of the work that an exit would cut off without a word. */
+  readonly unfinished: () => readonly string[];
+}
+
+export interface GuardedLease {
+  readonly leaseId: LeaseId;
+  readonly ttlMs: number;
+  readonly handoverDelayMs: number;
+}
+
+/** Tells the guardian what has become of a lease. */
+export interface Guard {
+  revoked(): void;
+  /** The lease is no longer renewed, and needs a guardian only until it expires. */
+  abandoned(): void;
+}

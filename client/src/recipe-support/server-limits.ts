@@ -1,0 +1,14 @@
+import type { LimitsResult } from '@lockstep/client/protocol';
+import type { Client } from '../core/client.ts';
+import { wireOf } from '../core/wire.ts';
+import { LockstepError } from '../errors/errors.ts';
+
+/** Returns the limits of the client's member, or undefined if its version does not tell them. */
+export async function limitsOf(client: Client): Promise<LimitsResult | undefined> {
+  try {
+    return await wireOf(client).requests.call('maintenance.limits', {});
+  } catch (error) {
+    if (error instanceof LockstepError && error.code === 'unknown_method') return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,123 @@
+import type {
+  CountQueueParams,
+  CountQueueResult,
+  PutParams,
+  ResultOf,
+  TurnNotice,
+  TurnRule,
+  TurnState,
+} from '@lockstep/client/protocol';
+import { TransientMap } from '../base/transient-map.ts';
+import type { CallOptions } from '../calls/call.ts';
+import type { Client } from '../core/client.ts';
+import { type Wire, wireOf } from '../core/wire.ts';
+import { LockstepError } from '../errors/errors.ts';
+
+/** What a member has said about a queue entry, and will say [W-43]. */
+export class Turn {
+  /** Of the response. For a new entry, it is the create revision. */
+  revision = 0;
+  /** Undefined if the member has not told. */
+  state: TurnState['turn'] | undefined;
+  ahead: TurnState['ahead'];
+  /** Set by the notification: true if the entry has its turn, false if the member has to be asked again. */
+  hasCome: boolean | undefined;
+  /** Called when {@link hasCome} is set. */
+  wake: (() => void) | undefined;
+}
+
+/** The queue entries of a client about which it expects a notification. */
+export class Turns {
+  static readonly #ofClients = new WeakMap<Client, Turns>();
+  readonly #wire: Wire;
+  /** By key. A notification may be handled before the response that announces it. */
+  readonly #expected = new TransientMap<unknown, Turn>();
+  /** False once the member of this connection has refused `kv.countQueue`. */
+  #mayCount = true;
+
+  private constructor(wire: Wire) {
+    this.#wire = wire;
+    // Several copies of this package may use one client.
+    const others = wire.onTurn;
+    wire.onTurn = (notice) => {
+      others?.(notice);
+      if (notice === undefined) this.#askAllAgain();
+      else this.#notified(notice);
+    };
+    // A client of 1.0 has no such set, and gets no turns.
+    wire.whenReplaced?.add(() => this.#askAllAgain());
+  }
+
+  static of(client: Client): Turns {
+    const known = Turns.#ofClients.get(client);
+    if (known !== undefined) return known;
+    const made = new Turns(wireOf(client));
+    Turns.#ofClients.set(client, made);
+    return made;
+  }
+
+  /** False for a member of 1.0, and before the first connection. */
+  get isOffered(): boolean {
+    return this.#wire.greeting.offersTurns === true;
+  }
+
+  /** Creates a queue entry. @param rule a {@link TurnRule} as JSON. @throws the errors of a put. */
+  enter(put: PutParams, rule: string, call: CallOptions): Promise<Turn> {
+    return this.#expect(put.key, this.#wire.requests.call('kv.put', put, call, true, rule));
+  }
+
+  /** Deletes a queue entry. @throws the errors of a deletion. */
+  leave(key: string): Promise<ResultOf<'kv.deleteRange'>> {
+    return this.#wire.requests.call('kv.deleteRange', { key });
+  }
+
+  /** Asks about an entry that exists. @throws UnavailableError if the connection is lost; the errors of a read. */
+  ask(key: string, createRevision: number, turn: TurnRule, call: CallOptions): Promise<Turn> {
+    const params = { key, createRevision, turn };
+    return this.#expect(key, this.#wire.requests.call('watch.turn', params, call));
+  }
+
+  /** Returns undefined if the member is older than 1.2. @throws the errors of a read. */
+  async count(params: CountQueueParams, call: CallOptions): Promise<CountQueueResult | undefined> {
+    if (!this.#mayCount) return undefined;
+    try {
+      return await this.#wire.requests.call('kv.countQueue', params, call);
+    } catch (error) {
+      if (!(error instanceof LockstepError) || error.code !== 'unknown_method') throw error;
+      this.#mayCount = false;
+      return undefined;
+    }
+  }
+
+  #expect(key: unknown, result: Promise<ResultOf<'kv.put'>>): Promise<Turn> {
+    const turn = new Turn();
+    this.#expected.set(key, turn);
+    return result.then(
+      ({ header, turn: state, ahead }) => {
+        if (state !== 'later') this.#expected.delete(key);
+        turn.revision = header.revision;
+        turn.state = state;
+        turn.ahead = ahead;
+        return turn;
+      },
+      (error: unknown) => {
+        this.#expected.delete(key);
+        throw error;
+      },
+    );
+  }
+
+  #notified({ key, revision }: Partial<TurnNotice>): void {
+    const turn = this.#expected.get(key);
+    if (turn === undefined) return;
+    this.#expected.delete(key);
+    if (revision !== undefined) this.#wire.store.received(revision);
+    turn.hasCome = revision !== undefined;
+    turn.wake?.();
+  }
+
+  #askAllAgain(): void {
+    this.#mayCount = true;
+    for (const key of [...this.#expected.keys()]) this.#notified({ key: key as string });
+  }
+}

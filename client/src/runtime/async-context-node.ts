@@ -1,0 +1,35 @@
+import { AsyncResource } from 'node:async_hooks';
+import type { Clock } from '../base/clock.ts';
+
+const resourceType = 'LockstepBackground';
+/** Where a resource keeps its AsyncLocalStorage values: up to Node 22, and since Node 24. */
+const contextSlots = ['kResourceStore', 'context_frame'];
+
+/**
+ * This module may be loaded during a request, and Node has no API for leaving all stores. A runtime
+ * with other slots falls back to the context in which the module was loaded.
+ */
+function resourceWithoutContext(): AsyncResource {
+  const resource = new AsyncResource(resourceType);
+  for (const slot of Object.getOwnPropertySymbols(resource)) {
+    if (contextSlots.includes(slot.description ?? '')) Reflect.set(resource, slot, undefined);
+  }
+  return resource;
+}
+
+const root = resourceWithoutContext();
+
+export function inBackground<Result>(work: () => Result): Result {
+  // Before Node 24, `enterWith` modifies the current resource, so each call needs its own.
+  return root.runInAsyncScope(() => new AsyncResource(resourceType).runInAsyncScope(work));
+}
+
+/** Returns a clock whose timers do not inherit the async context of the code that sets them. */
+export function backgroundClock(clock: Clock): Clock {
+  return {
+    now: () => clock.now(),
+    wall: () => clock.wall(),
+    random: () => clock.random(),
+    after: (ms, run) => inBackground(() => clock.after(ms, run)),
+  };
+}

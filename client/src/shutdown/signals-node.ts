@@ -1,0 +1,96 @@
+/** Receives the signals that stop a service, and ends the process afterwards. */
+import { constants } from 'node:os';
+import { isMainThread } from 'node:worker_threads';
+import { pause, systemClock } from '../base/clock.ts';
+import { reasonBehind } from '../base/linked-controller.ts';
+import { ClosedError, invalid } from '../errors/errors.ts';
+import type { Service } from '../platform/platform.ts';
+import { shared } from '../runtime/process-globals-node.ts';
+import { onNpmShellKilled, warnIfPm2KillsEarly } from './npm-and-pm2-node.ts';
+
+/** From systemd and containers; from Ctrl-C and pm2; from nodemon. */
+const signals = ['SIGTERM', 'SIGINT', 'SIGUSR2'] as const;
+type Signal = (typeof signals)[number];
+
+type Stop = Service['stop'];
+
+export function onStopSignal({ drainMs, stop, unfinished }: Service): void {
+  if (!isMainThread)
+    throw invalid(
+      'call closeOnSignals() from the main thread; worker threads do not receive signals',
+    );
+  warnIfPm2KillsEarly(drainMs);
+  shared('stops 1', listen).push(stop);
+  shared('unfinished work 1', listenForExit).push(unfinished);
+}
+
+/** Returns the list of the functions that name the work which an exit cuts off. */
+function listenForExit(): Service['unfinished'][] {
+  const sources: Service['unfinished'][] = [];
+  process.once('exit', () => {
+    const names = sources.flatMap((unfinished) => unfinished());
+    // Node prints a warning only in the next turn of the event loop.
+    if (names.length > 0)
+      console.error(
+        `closeOnSignals(): other code is exiting the process, which interrupts ${names.join(', ')}`,
+      );
+  });
+  return sources;
+}
+
+/** Returns whether Node writes a report or a heap snapshot at SIGUSR2. */
+function dumpsAtSigusr2(): boolean {
+  const { report, execArgv, env } = process;
+  if (report?.reportOnSignal && report.signal === 'SIGUSR2') return true;
+  return /--heapsnapshot[-_]signal[= ]"?SIGUSR2/.test([env.NODE_OPTIONS, ...execArgv].join(' '));
+}
+
+/** Returns the list of the functions that the first signal calls. */
+function listen(): Stop[] {
+  const stops: Stop[] = [];
+  let isStopping = false;
+  const onSignal = (signal: Signal): void => {
+    if (isStopping || (signal === 'SIGUSR2' && dumpsAtSigusr2())) return;
+    isStopping = true;
+    void stopAll(stops, signal);
+  };
+  // The listeners stay: npm repeats a signal, and execa ends a process that has no other listener.
+  for (const signal of signals) process.on(signal, () => onSignal(signal));
+  onNpmShellKilled(() => onSignal('SIGTERM'));
+  return stops;
+}
+
+async function stopAll(stops: Stop[], signal: Signal): Promise<void> {
+  let isClean = true;
+  // The error of one task must not cut the others off. Ctrl-C, for example, fails child processes.
+  process.on('uncaughtException', (error) => {
+    if (reasonBehind(error) instanceof ClosedError) return;
+    isClean = false;
+    console.error(error);
+  });
+  // The reader of a pipe may have got the signal too. Each report of that would cause the next.
+  for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
+  // A program that is still starting may add clients meanwhile.
+  while (stops.length > 0) {
+    const results = await Promise.all(stops.splice(0).map((stop) => stop()));
+    if (results.includes(false)) isClean = false;
+    // Lets the callers of the last tasks continue, and Node print the warnings.
+    await pause(systemClock, 0);
+  }
+  if (isClean && !process.exitCode) endBy(signal);
+  else process.exit(process.exitCode || 1);
+}
+
+/** Raises the signal again, because systemd takes the exit code 143 for a failure. */
+function endBy(signal: Signal): void {
+  const code = 128 + constants.signals[signal];
+  try {
+    // A signal skips these listeners, in which libraries flush logs and end child processes.
+    process.emit('exit', code);
+  } finally {
+    process.removeAllListeners('exit').removeAllListeners(signal);
+    process.kill(process.pid, signal);
+    // The first process of a container survives a signal for which it has no listener.
+    process.exit(code);
+  }
+}

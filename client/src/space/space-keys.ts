@@ -1,0 +1,180 @@
+import { messageOf } from '../base/error-message.ts';
+import { describedFolder } from '../documents/document.ts';
+import { DecodeError } from '../errors/errors.ts';
+import type { Bytes, KeyValue, Selector } from '../kv/key-value.ts';
+import { skipped, type WatchEvent } from '../watch/watch.ts';
+import type { Codec } from './codec.ts';
+
+/** A key-value pair in a space, with the value decoded and the prefix stripped from the key. */
+export class Entry<Value> {
+  readonly kv: KeyValue;
+  readonly #space: SpaceKeys<Value>;
+  #decoded: { readonly value: Value } | undefined;
+
+  constructor(kv: KeyValue, space: SpaceKeys<Value>) {
+    this.kv = kv;
+    this.#space = space;
+  }
+
+  get key(): string {
+    return this.kv.key.slice(this.#space.prefix.length);
+  }
+
+  /** Decoded on first access. @throws DecodeError if the codec cannot decode it. */
+  get value(): Value {
+    this.#decoded ??= { value: this.#space.decode(this.kv) };
+    return this.#decoded.value;
+  }
+
+  get modRevision(): number {
+    return this.kv.modRevision;
+  }
+
+  get createRevision(): number {
+    return this.kv.createRevision;
+  }
+
+  get version(): number {
+    return this.kv.version;
+  }
+
+  get lease(): string {
+    return this.kv.lease;
+  }
+}
+
+export interface DecodeOptions {
+  /**
+   * Called when the codec cannot decode an incoming value. That value is then ignored, so the last
+   * valid one stays in use. Without this callback, reading `value` throws the DecodeError. If the
+   * callback throws, the cache or the watch loop stops with that error.
+   */
+  readonly onDecodeError?: ((error: DecodeError) => void) | undefined;
+}
+
+export interface SpaceEvent<Value> {
+  readonly type: 'put' | 'delete';
+  readonly key: string;
+  readonly revision: number;
+  readonly entry: Entry<Value> | undefined;
+  /**
+   * The previous entry. Undefined unless `prevKv` is set and that revision has not been compacted.
+   */
+  readonly before: Entry<Value> | undefined;
+  readonly isInitial: boolean;
+}
+
+/**
+ * All keys with a prefix, or the range [from, to). Without `to`, the range extends to the end of
+ * the space.
+ */
+export type SpaceRange =
+  | { readonly prefix: string }
+  | { readonly from: string; readonly to?: string | undefined };
+
+/** Returns true for the key in which an import keeps the types of a folder. It is no value of the user. */
+export function isKeyOfTypes({ wireKey }: KeyValue): boolean {
+  return typeof wireKey === 'string' && describedFolder(wireKey) !== undefined;
+}
+
+export class SpaceKeys<Value> {
+  readonly prefix: string;
+  readonly codec: Codec<Value>;
+
+  constructor(prefix: string, codec: Codec<Value>) {
+    this.prefix = prefix;
+    this.codec = codec;
+  }
+
+  key(name: string): string {
+    return `${this.prefix}${name}`;
+  }
+
+  /** Never selects keys outside the space. */
+  selector(range: SpaceRange): Selector {
+    if ('prefix' in range) return { prefix: this.key(range.prefix) };
+    if (range.to !== undefined) return { key: this.key(range.from), rangeEnd: this.key(range.to) };
+    const end = prefixEnd(this.prefix);
+    if (end === undefined) return { fromKey: this.key(range.from) };
+    return { key: this.key(range.from), rangeEnd: end };
+  }
+
+  encode(name: string, value: Value): Bytes {
+    try {
+      return this.codec.encode(value);
+    } catch (cause) {
+      const key = this.key(name);
+      throw new DecodeError(
+        `cannot encode the value for ${JSON.stringify(key)}: ${messageOf(cause)}`,
+        {
+          key,
+          cause,
+        },
+      );
+    }
+  }
+
+  decode(kv: KeyValue): Value {
+    try {
+      return this.codec.decode(kv.valueBytes);
+    } catch (cause) {
+      // `kv.key` throws if the key is not valid UTF-8.
+      const key = new TextDecoder().decode(kv.keyBytes);
+      const message = `cannot decode the value of ${JSON.stringify(key)}: ${messageOf(cause)}`;
+      throw new DecodeError(message, { key, bytes: kv.valueBytes, cause });
+    }
+  }
+
+  entry(kv: KeyValue): Entry<Value> {
+    return new Entry(kv, this);
+  }
+
+  event(
+    { type, kv, prevKv, isInitial }: WatchEvent,
+    onDecodeError: DecodeOptions['onDecodeError'],
+  ): SpaceEvent<Value> | typeof skipped {
+    if (isKeyOfTypes(kv)) return skipped;
+    const { prefix } = this;
+    const entry = type === 'put' ? decoded(this.entry(kv), onDecodeError) : undefined;
+    if (type === 'put' && entry === undefined) return skipped;
+    return {
+      type,
+      // Decode on access: a key that is not valid UTF-8 must not fail the whole watch.
+      get key() {
+        return kv.key.slice(prefix.length);
+      },
+      revision: kv.modRevision,
+      entry,
+      before:
+        prevKv === undefined ? undefined : decoded(this.entry(prevKv), onDecodeError && (() => {})),
+      isInitial,
+    };
+  }
+}
+
+/**
+ * With `onDecodeError`, decodes the value of the entry. Returns undefined if that fails, after calling the function.
+ */
+export function decoded<Shaped>(
+  entry: Shaped,
+  onDecodeError: DecodeOptions['onDecodeError'],
+): Shaped | undefined {
+  if (onDecodeError === undefined) return entry;
+  try {
+    void (entry as { readonly value?: unknown }).value;
+    return entry;
+  } catch (error) {
+    onDecodeError(error as DecodeError);
+    return undefined;
+  }
+}
+
+/** Returns the lowest key above all keys with the prefix; undefined if there is none. */
+function prefixEnd(prefix: string): Uint8Array | undefined {
+  const end = [...new TextEncoder().encode(prefix)];
+  while (end.length > 0) {
+    const last = end.pop() ?? 0;
+    if (last < 0xff) return Uint8Array.from([...end, last + 1]);
+  }
+  return undefined;
+}

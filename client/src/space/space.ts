@@ -1,0 +1,185 @@
+import type { CacheOrigin } from '../cache/cache.ts';
+import type { CallOptions } from '../calls/call.ts';
+import type { Client } from '../core/client.ts';
+import { invalid } from '../errors/errors.ts';
+import { deleteKey, type UpdateOptions, type WrittenReply } from '../kv/conditional-writes.ts';
+import type { KeyValue, Selector } from '../kv/key-value.ts';
+import type {
+  DeleteOptions,
+  DeleteReply,
+  PutOptions,
+  ReadOptions,
+  ScanOptions,
+} from '../kv/options.ts';
+import { type Compare, compare, type Operation, op, type PutOutcome } from '../kv/txn.ts';
+import { type LockFilterOption, lockFilter } from '../watch/lock-filter.ts';
+import { skipped, type Watch, type WatchOptions } from '../watch/watch.ts';
+import type { Codec } from './codec.ts';
+import {
+  type DecodeOptions,
+  type Entry,
+  isKeyOfTypes,
+  type SpaceEvent,
+  SpaceKeys,
+  type SpaceRange,
+} from './space-keys.ts';
+
+/**
+ * Typed access to the keys under one prefix. A codec converts the values, and keys are relative to
+ * the prefix. Methods behave like their {@link Client} counterparts, except that reads skip the
+ * metadata key where imports record value types.
+ */
+export class Space<Value> implements CacheOrigin<Entry<Value>> {
+  readonly client: Client;
+  readonly #keys: SpaceKeys<Value>;
+
+  constructor(client: Client, prefix: string, codec: Codec<Value>) {
+    this.client = client;
+    this.#keys = new SpaceKeys(prefix, codec);
+  }
+
+  get prefix(): string {
+    return this.#keys.prefix;
+  }
+
+  /** Returns a nested space for a prefix within this one. */
+  space<Inner>(prefix: string, codec: Codec<Inner>): Space<Inner> {
+    return new Space(this.client, this.key(prefix), codec);
+  }
+
+  async get(key: string, options?: ReadOptions): Promise<Entry<Value> | undefined> {
+    const kv = await this.client.get(this.#keys.key(key), options);
+    return kv === undefined || isKeyOfTypes(kv) ? undefined : this.#keys.entry(kv);
+  }
+
+  /** Reads all or part of the space at a single revision, with no limit on the number of keys. */
+  async *scan(
+    range: SpaceRange = { prefix: '' },
+    options: ScanOptions = {},
+  ): AsyncGenerator<Entry<Value>, void, undefined> {
+    const selector = this.#keys.selector(range);
+    let { limit, revision } = options;
+    let left = limit || Number.POSITIVE_INFINITY;
+    // The member counts keys of types towards the limit, so a scan that met one is repeated with a higher limit.
+    for (let seen = 0; ; ) {
+      const scan = this.client.scan(selector, { ...options, limit, revision });
+      let count = 0;
+      for await (const kv of scan) {
+        if (++count <= seen || isKeyOfTypes(kv)) continue;
+        yield this.#keys.entry(kv);
+        if (--left === 0) return;
+      }
+      if (!limit || count < limit) return;
+      [seen, limit, revision] = [count, 2 * limit, scan.revision];
+    }
+  }
+
+  /** Like {@link scan}, but collects the entries into an array. */
+  async list(range?: SpaceRange, options?: ScanOptions): Promise<readonly Entry<Value>[]> {
+    const entries: Entry<Value>[] = [];
+    for await (const entry of this.scan(range, options)) entries.push(entry);
+    return entries;
+  }
+
+  /**
+   * @throws DecodeError if the codec cannot encode the value; otherwise the same errors as
+   * `client.put`.
+   */
+  async put(key: string, value: Value, options?: PutOptions): Promise<WrittenReply> {
+    const encoded = this.#keys.encode(key, value);
+    const { header } = await this.client.put(this.#keys.key(key), encoded, options);
+    return { revision: header.revision };
+  }
+
+  async create(key: string, value: Value, options?: PutOptions): Promise<WrittenReply> {
+    return this.client.create(this.#keys.key(key), this.#keys.encode(key, value), options);
+  }
+
+  async update(key: string, value: Value, options: UpdateOptions): Promise<WrittenReply> {
+    return this.client.update(this.#keys.key(key), this.#keys.encode(key, value), options);
+  }
+
+  async modify(
+    key: string,
+    change: (
+      current: Value | undefined,
+    ) => Promise<Value | typeof deleteKey | undefined> | Value | typeof deleteKey | undefined,
+    options?: CallOptions & { readonly lease?: string | undefined },
+  ): Promise<Entry<Value> | undefined> {
+    const { kv } = await this.client.modify(
+      this.#keys.key(key),
+      async (current) => {
+        const next = await change(current === undefined ? undefined : this.#keys.decode(current));
+        if (next === undefined) return undefined;
+        if (next === deleteKey) return deleteKey;
+        // TypeScript cannot narrow a type parameter by the checks above.
+        return this.#keys.encode(key, next as Value);
+      },
+      options,
+    );
+    return kv === undefined ? undefined : this.#keys.entry(kv);
+  }
+
+  async delete(key: string | SpaceRange, options?: DeleteOptions): Promise<DeleteReply> {
+    const selector = typeof key === 'string' ? this.#keys.key(key) : this.#keys.selector(key);
+    return this.client.delete(selector, options);
+  }
+
+  watch(
+    request: WatchOptions &
+      DecodeOptions &
+      LockFilterOption & {
+        readonly prefix?: string | undefined;
+        readonly from?: string | undefined;
+        readonly to?: string | undefined;
+      } = {},
+  ): Watch<SpaceEvent<Value>> {
+    const { prefix, from, to, onDecodeError, withoutLocks, ...options } = request;
+    const bounded = from !== undefined || to !== undefined;
+    if (prefix !== undefined && bounded) throw invalid('use either prefix, or from and to');
+    const range = bounded ? { from: from ?? '', to } : { prefix: prefix ?? '' };
+    const selector = this.#keys.selector(range);
+    const decode = options.keysOnly === true ? undefined : onDecodeError;
+    const isOfLock = lockFilter({ withoutLocks });
+    return this.client.watchAs({ ranges: [selector], ...options }, (event) =>
+      isOfLock(event) ? skipped : this.#keys.event(event, decode),
+    );
+  }
+
+  /** Returns the selector for a range, for use with {@link Client} or {@link LiveCache}. */
+  selector(range: SpaceRange = { prefix: '' }): Selector {
+    return this.#keys.selector(range);
+  }
+
+  readonly shape = (kv: KeyValue): Entry<Value> => this.#keys.entry(kv);
+
+  /** Returns the full key, including the prefix. */
+  key(name: string): string {
+    return this.#keys.key(name);
+  }
+
+  /** Operations for transactions, with the prefix and the codec applied. */
+  readonly op = {
+    put: (
+      key: string,
+      value: Value,
+      options?: Omit<PutOptions, 'timeoutMs' | 'signal' | 'ifRevision'>,
+    ): Operation<PutOutcome> => op.put(this.key(key), this.#keys.encode(key, value), options),
+    get: (key: string) =>
+      op.get(this.key(key)).map(({ kv, revision }) => ({
+        entry: kv === undefined ? undefined : this.#keys.entry(kv),
+        revision,
+      })),
+    delete: (key: string) => op.delete(this.key(key)),
+  };
+
+  /** Conditions for transactions, with the prefix and the codec applied. */
+  readonly compare = {
+    exists: (key: string): Compare => compare.exists(this.key(key)),
+    missing: (key: string): Compare => compare.missing(this.key(key)),
+    unchanged: (entry: Entry<Value>): Compare =>
+      compare.modRevision(entry.kv.keyBytes, '=', entry.modRevision),
+    value: (key: string, value: Value): Compare =>
+      compare.value(this.key(key), '=', this.#keys.encode(key, value)),
+  };
+}

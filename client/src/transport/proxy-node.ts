@@ -1,0 +1,159 @@
+/** Connections through the proxy in `HTTPS_PROXY` or `HTTP_PROXY`, with the exceptions in `NO_PROXY`. */
+import type { RequestOptions } from 'node:http';
+import { BlockList, isIP, type Socket } from 'node:net';
+import { type ConnectionOptions, connect as connectTls } from 'node:tls';
+import { systemClock } from '../base/clock.ts';
+import { startTimeout } from '../base/timeout.ts';
+
+type Connect = NonNullable<RequestOptions['createConnection']>;
+
+export interface Route {
+  /** Undefined for a direct connection. */
+  readonly connect: Connect | undefined;
+  /** Makes the next connection use the other route, if there is a proxy. */
+  failed(): void;
+}
+
+const directRoute: Route = { connect: undefined, failed: () => {} };
+const proxyTimeoutMs = 5_000;
+const loopback = /^(?:localhost|127\..*|::1)$/;
+/** Names and addresses of private networks, to which a proxy for the Internet rarely leads. */
+const local =
+  /^(?:[^.:]+|.*\.(?:svc|local|internal)|10\..*|192\.168\..*|172\.(?:1[6-9]|2\d|3[01])\..*|f[cd].*:.*)$/;
+/** The hosts for which the second route is in use, with their ports. */
+const rerouted = new Set<string>();
+
+/**
+ * Returns how to connect to a URL. Local hosts are tried directly first, and others through the proxy first. So a
+ * missing entry in `NO_PROXY` does not separate a program from its members.
+ */
+export function routeTo(address: string): Route {
+  const url = new URL(address.replace(/^ws/, 'http'));
+  const name = url.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY';
+  const proxy = variable(name);
+  const host = hostOf(url);
+  const isExcepted = (entry: string) => covers(entry, host, portOf(url));
+  if (
+    proxy === '' ||
+    loopback.test(host) ||
+    variable('NO_PROXY')
+      .split(/[\s,]+/)
+      .some(isExcepted)
+  ) {
+    return directRoute;
+  }
+  const isLocal = local.test(host);
+  const isDirect = isLocal !== rerouted.has(url.host);
+  return {
+    connect: isDirect ? undefined : through(proxy, name, url),
+    failed: () => {
+      if (isDirect === isLocal) rerouted.add(url.host);
+      else rerouted.delete(url.host);
+    },
+  };
+}
+
+function variable(name: string): string {
+  return process.env[name.toLowerCase()] || process.env[name] || '';
+}
+
+/**
+ * Whether an entry of NO_PROXY covers a host: `*`, an address, a range such as `10.0.0.0/8`, or a domain. A port may follow,
+ * after an IPv6 address in brackets.
+ */
+function covers(entry: string, host: string, port: string): boolean {
+  if (entry === '*') return true;
+  const [, bracketed, itsPort = port] = /^\[(.+)\](?::(\d+))?$/.exec(entry) ?? [];
+  if (itsPort !== port) return false;
+  const [address = '', bits] = (bracketed ?? entry).split('/');
+  const version = isIP(address);
+  if (version > 0) {
+    const range = new BlockList();
+    const family = version === 4 ? 'ipv4' : 'ipv6';
+    const bitsMax = version === 4 ? 32 : 128;
+    const prefix = Number(bits ?? bitsMax);
+    if (!(prefix >= 0 && prefix <= bitsMax) || isIP(host) !== version) return false;
+    range.addSubnet(address, prefix, family);
+    return range.check(host, family);
+  }
+  const [domain = '', only = port] = entry
+    .toLowerCase()
+    .replace(/^\*?\./, '')
+    .split(':');
+  const ending = `.${withoutFinalDot(domain)}`;
+  return ending !== '.' && only === port && `.${withoutFinalDot(host)}`.endsWith(ending);
+}
+
+/** A name with a final dot is the same name, but no search domain is added to it. */
+function withoutFinalDot(name: string): string {
+  return name.replace(/\.$/, '');
+}
+
+/** Returns a function that connects through a proxy, with TLS inside the tunnel for an https URL. */
+function through(proxy: string, name: string, url: URL): Connect {
+  return (options, done) => {
+    const opened = (socket: Socket): void => {
+      const tls = options as ConnectionOptions;
+      const host = hostOf(url);
+      const servername = tls.servername || (isIP(host) === 0 ? host : '');
+      const secure = { ...tls, path: undefined, servername, host, socket };
+      done(null, url.protocol === 'https:' ? connectTls(secure) : socket);
+    };
+    // Node's types require a socket after an error too.
+    const failed = done as (error: Error) => void;
+    openTunnel(proxyUrl(proxy, name), `${url.hostname}:${portOf(url)}`).then(opened, failed);
+    return undefined;
+  };
+}
+
+/** @param target host:port. */
+async function openTunnel(proxy: URL | Error, target: string): Promise<Socket> {
+  if (proxy instanceof Error) throw proxy;
+  const login = decodeURIComponent(`${proxy.username}:${proxy.password}`);
+  const authorization = `Basic ${Buffer.from(login).toString('base64')}`;
+  // From Node 22 on, an import of node:http also loads all of `fetch`, which slows the start of every client.
+  const { request } = await (proxy.protocol === 'https:'
+    ? import('node:https')
+    : import('node:http'));
+  const asked = request({
+    host: hostOf(proxy),
+    port: portOf(proxy),
+    method: 'CONNECT',
+    path: target,
+    headers: {
+      host: target,
+      ...(proxy.username === '' ? {} : { 'proxy-authorization': authorization }),
+    },
+    agent: false,
+  });
+  const giveUp = (): void => void asked.destroy(new Error('timeout'));
+  const timeout = startTimeout(systemClock, proxyTimeoutMs, giveUp);
+  asked.end();
+  return new Promise<Socket>((resolve, reject) => {
+    asked.on('connect', ({ statusCode = 0 }, socket) => {
+      if (statusCode >= 200 && statusCode < 300) resolve(socket);
+      else {
+        socket.destroy();
+        reject(new Error(`the proxy ${proxy.host} returned HTTP ${statusCode}`));
+      }
+    });
+    asked.on('error', ({ code, message }: NodeJS.ErrnoException) => {
+      reject(new Error(`cannot reach the proxy ${proxy.host}: ${code ?? message}`));
+    });
+  }).finally(timeout.cancel);
+}
+
+function proxyUrl(text: string, name: string): URL | Error {
+  const url = text.includes('://') ? text : `http://${text}`;
+  if (/^https?:/i.test(url) && URL.canParse(url)) return new URL(url);
+  return new Error(`${name} must be an http:// or https:// proxy URL`);
+}
+
+/** Returns the host without the brackets of an IPv6 address. */
+function hostOf(url: URL): string {
+  return url.hostname.replace(/^\[|\]$/g, '');
+}
+
+function portOf(url: URL): string {
+  return url.port || (url.protocol === 'https:' ? '443' : '80');
+}

@@ -1,0 +1,62 @@
+import { subprotocol } from '@lockstep/client/protocol';
+import { invalid } from '../errors/errors.ts';
+import { broken, closedWith, type Dial, type HttpGet, type TransportEnd } from './transport.ts';
+
+export const dialBrowser: Dial = (url, handler, tls) => {
+  if (tls !== undefined) {
+    throw invalid('the tls option works only in Node; omit it and use an https:// endpoint');
+  }
+  const socket = new WebSocket(url, subprotocol);
+  let done = false;
+  const finish = (end: TransportEnd): void => {
+    if (done) return;
+    done = true;
+    handler.closed(end);
+  };
+  socket.onopen = () => {
+    if (!done) handler.opened();
+  };
+  socket.onmessage = (event) => {
+    if (done) return;
+    if (typeof event.data === 'string') handler.frame(event.data);
+    else finish(broken('received an unexpected binary frame'));
+  };
+  socket.onclose = (event) => finish(closedWith(event.code, event.reason));
+  return {
+    send(frames) {
+      for (const frame of frames) socket.send(frame);
+    },
+    close() {
+      done = true;
+      socket.close(1000);
+    },
+  };
+};
+
+/** The browser manages client certificates and certificate authorities. */
+export const httpGet: HttpGet = async (url, { authorization, signal }) => {
+  const headers = authorization === undefined ? {} : { authorization };
+  const { status, headers: responseHeaders, body } = await fetch(url, { headers, signal });
+  return {
+    status,
+    header: (name) => responseHeaders.get(name),
+    body: body === null ? none() : pieces(body.getReader()),
+  };
+};
+
+async function* none(): AsyncGenerator<Uint8Array, void, undefined> {}
+
+/** Not every browser supports async iteration over a stream. */
+async function* pieces(
+  reader: ReadableStreamDefaultReader<Uint8Array>,
+): AsyncGenerator<Uint8Array, void, undefined> {
+  try {
+    for (;;) {
+      const { done, value } = await reader.read();
+      if (done) return;
+      yield value;
+    }
+  } finally {
+    await reader.cancel().catch(() => {});
+  }
+}

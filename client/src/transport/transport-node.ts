@@ -1,0 +1,228 @@
+import type { IncomingMessage } from 'node:http';
+import type { Socket } from 'node:net';
+import type { ConnectionOptions } from 'node:tls';
+import { bytesSubprotocol, subprotocol } from '@lockstep/client/protocol';
+import { WebSocket } from 'ws';
+import { isObject } from '../base/is-object.ts';
+import type { ConnectionFault } from './connection-failures.ts';
+import { parseBinaryMessage, textFrames } from './frames-node.ts';
+import { routeTo } from './proxy-node.ts';
+import { broken, type ClientTls, closedWith, type Dial, type TransportEnd } from './transport.ts';
+
+/**
+ * Larger than any frame from a member: an event can have two values of 10 MiB, and JSON takes six bytes for a control character.
+ */
+const frameBytesMax = 128 * 1024 * 1024;
+
+export const dialNode: Dial = (url, handler, tls) => {
+  const route = routeTo(url);
+  const socket = new WebSocket(url, [subprotocol, bytesSubprotocol], {
+    createConnection: route.connect,
+    // Compressing small messages costs more CPU time than it saves.
+    perMessageDeflate: false,
+    maxPayload: frameBytesMax,
+    ...(tls && secureOptions(tls)),
+  });
+  // Bun replaces `ws` with a WebSocket of its own, which has no stream.
+  let stream: Socket | null = null;
+  let problem: TransportEnd | undefined;
+  let done = false;
+  let hasAnswered = false;
+  const finish = (end: TransportEnd): void => {
+    if (done) return;
+    done = true;
+    if (!hasAnswered) route.failed();
+    handler.closed(end);
+  };
+  socket.on('upgrade', (response) => {
+    hasAnswered = true;
+    stream = response.socket;
+  });
+  const alive = (): void => {
+    if (!done) handler.alive();
+  };
+  socket.on('open', () => {
+    // A large message may take seconds on a slow network.
+    stream?.on('data', alive);
+    if (!done) handler.opened();
+  });
+  socket.on('message', (data, isBinary) => {
+    if (done) return;
+    if (!isBinary) return handler.frame(data.toString());
+    const parsed = parseBinaryMessage(data as Buffer);
+    if (parsed !== undefined) return handler.frame(parsed.text, parsed.response);
+    finish(broken('received an unexpected binary frame'));
+    socket.terminate();
+  });
+  socket.on('ping', alive).on('pong', alive);
+  // Reported by the 'close' event, which always follows.
+  socket.on('error', (error: Error & { code?: string }) => {
+    problem = broken(describeError(error), faults[error.code ?? '']);
+  });
+  socket.on('unexpected-response', async (_request, response) => {
+    hasAnswered = true;
+    finish(await refusalOf(response, url));
+    socket.terminate();
+  });
+  socket.on('close', (code, reason) => {
+    finish(problem ?? closedWith(code, reason.toString()));
+  });
+  return {
+    send(frames) {
+      // The 'close' event reports an error to all calls in flight.
+      if (socket.readyState !== WebSocket.OPEN) return;
+      if (stream) stream.write(textFrames(frames));
+      else for (const frame of frames) socket.send(frame);
+    },
+    ping() {
+      if (socket.readyState === WebSocket.OPEN) socket.ping();
+    },
+    close(isCancelled = false) {
+      if (!done && !hasAnswered && !isCancelled) route.failed();
+      done = true;
+      if (socket.readyState !== WebSocket.OPEN) return socket.terminate();
+      socket.close(1000);
+      // Do not wait for the peer's close frame, which would keep the process alive.
+      stream?.destroySoon();
+    },
+  };
+};
+
+const faults: Readonly<Record<string, ConnectionFault>> = {
+  ECONNRESET: 'reset',
+  SELF_SIGNED_CERT_IN_CHAIN: 'untrusted',
+  DEPTH_ZERO_SELF_SIGNED_CERT: 'untrusted',
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: 'untrusted',
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: 'untrusted',
+  CERT_SIGNATURE_FAILURE: 'untrusted',
+  ERR_TLS_CERT_ALTNAME_INVALID: 'misnamed',
+};
+
+export function secureOptions({ ca, cert, key, serverName }: ClientTls): ConnectionOptions {
+  const bytes = (pem: string | Uint8Array): string | Buffer =>
+    typeof pem === 'string' ? pem : Buffer.from(pem);
+  return {
+    minVersion: 'TLSv1.2',
+    // Accept an intermediate CA as "ca", as etcd's clients do.
+    allowPartialTrustChain: true,
+    ca: ca && bytes(ca),
+    cert: cert && bytes(cert),
+    key: key && bytes(key),
+    servername: serverName,
+  };
+}
+
+/** Returns a phrase that describes a connection error. */
+export function describeError(error: Error & { code?: string; errors?: readonly Error[] }): string {
+  const inner = error.errors?.[0];
+  if (inner !== undefined) return describeError(inner);
+  switch (error.code) {
+    case 'ECONNREFUSED':
+      return 'connection refused';
+    case 'ECONNRESET':
+      return 'connection reset';
+    case 'ENOTFOUND':
+    case 'EAI_AGAIN':
+      return 'no such host';
+    default:
+      return describeTlsError(error) ?? error.message;
+  }
+}
+
+/** Enough for the error response of a member or proxy. The rest is not read. */
+const bytesMax = 4096;
+
+async function refusalOf(response: IncomingMessage, url: string): Promise<TransportEnd> {
+  const text = await startOf(response);
+  const sentence = sentenceOf(text);
+  return sentence === undefined
+    ? broken(describeStatus(response, text, url))
+    : broken(`the member rejected the connection: ${sentence}`, 'refused');
+}
+
+/** Returns the HTTP status of a server that is no member, with the probable fix. */
+function describeStatus(
+  { statusCode = 0, headers }: IncomingMessage,
+  text: string,
+  url: string,
+): string {
+  const status = `the server returned HTTP ${statusCode}`;
+  if (headers.location !== undefined) return `${status}, a redirect to ${headers.location}`;
+  if (url.startsWith('ws:') && /\b(?:https|tls|ssl)\b/i.test(text)) {
+    return `${status}: if it requires TLS, use https://`;
+  }
+  if (statusCode !== 404) return status;
+  return url.endsWith('/v1/ws')
+    ? `${status}: if this is an etcd server, connect through a gateway started with "lockstep serve --upstream ADDRESS"`
+    : `${status}: if the members are served under this path, add a trailing slash`;
+}
+
+async function startOf(response: IncomingMessage): Promise<string> {
+  const chunks: Buffer[] = [];
+  let length = 0;
+  try {
+    for await (const chunk of response as AsyncIterable<Buffer>) {
+      chunks.push(chunk);
+      length += chunk.length;
+      if (length >= bytesMax) break;
+    }
+  } catch {
+    // The connection was closed. The status is known.
+  }
+  return Buffer.concat(chunks).subarray(0, bytesMax).toString();
+}
+
+/** Returns the message of a member's error response [W-40]. */
+function sentenceOf(text: string): string | undefined {
+  try {
+    const answer: unknown = JSON.parse(text);
+    const error = isObject(answer) ? answer.error : undefined;
+    const message = isObject(error) ? error.message : undefined;
+    return typeof message === 'string' ? message.replace(/\p{Cc}+/gu, ' ') : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+interface TlsError extends Error {
+  readonly code?: string | undefined;
+  /** With ERR_TLS_CERT_ALTNAME_INVALID: the address, and the certificate of the server. */
+  readonly host?: string | undefined;
+  readonly cert?: { readonly subjectaltname?: string };
+}
+
+/** Returns a phrase that describes a TLS error and its fix; undefined for other errors. */
+function describeTlsError(error: TlsError): string | undefined {
+  const { code, message } = error;
+  if (faults[code ?? ''] === 'untrusted')
+    return `the server certificate is not signed by a trusted CA: set tls.ca or --cacert (${code})`;
+  switch (code) {
+    case 'CERT_HAS_EXPIRED':
+      return 'the server certificate has expired';
+    case 'CERT_NOT_YET_VALID':
+      return 'the server certificate is not valid yet: check the system clock';
+    case 'ERR_TLS_CERT_ALTNAME_INVALID':
+      // For an IP address, Node's message omits the host names of the certificate.
+      return `the server certificate is not valid for ${error.host}; it covers ${error.cert?.subjectaltname ?? 'no names'}`;
+    case 'ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED':
+      return 'the server requires a client certificate: set tls.cert and tls.key, or --cert and --key';
+    case 'ERR_SSL_TLSV1_ALERT_UNKNOWN_CA':
+    case 'ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE':
+    case 'ERR_SSL_SSLV3_ALERT_CERTIFICATE_EXPIRED':
+    case 'ERR_SSL_SSLV3_ALERT_CERTIFICATE_REVOKED':
+    case 'ERR_SSL_SSLV3_ALERT_CERTIFICATE_UNKNOWN':
+    case 'ERR_SSL_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE':
+      return `the server rejected the client certificate (${code
+        .replace(/^.*ALERT_/, '')
+        .toLowerCase()
+        .replaceAll('_', ' ')})`;
+    case 'ERR_SSL_WRONG_VERSION_NUMBER':
+      return 'the server does not use TLS: connect with http:// and omit the certificates';
+    case 'EPROTO':
+      return /wrong version number/.test(message)
+        ? 'the server does not use TLS: connect with http:// and omit the certificates'
+        : message;
+    default:
+      return undefined;
+  }
+}
