@@ -30,7 +30,7 @@ export {
   KeyHistory,
   type PastChunk,
 } from './admin/key-history.ts';
-export { Maintenance } from './admin/maintenance.ts';
+export { type AlarmsReply, type DisarmOptions, Maintenance } from './admin/maintenance.ts';
 export { type MemberAddRequest, Members, type MembersOptions } from './admin/members.ts';
 export type { Snapshot, SnapshotOptions } from './admin/snapshot.ts';
 export { type Clock, pause } from './base/clock.ts';
@@ -40,6 +40,7 @@ export type { ConnectionSettings } from './connection/connection.ts';
 export type { ConnectionStatus } from './connection/connection-status.ts';
 export type { ClientAuth } from './connection/login.ts';
 export { Client } from './core/client.ts';
+export type { ClientOptions, CloseOptions } from './core/client-options.ts';
 export {
   type LeaseInfo,
   type LeaseRequest,
@@ -74,13 +75,9 @@ export {
 export { deleteKey, type UpdateOptions, type WrittenReply } from './kv/conditional-writes.ts';
 export { type Bytes, KeyValue, type Selector } from './kv/key-value.ts';
 export type {
-  AlarmsReply,
-  ClientOptions,
-  CloseOptions,
   CompactOptions,
   DeleteOptions,
   DeleteReply,
-  DisarmOptions,
   HeaderReply,
   KeepValueOptions,
   PutOptions,

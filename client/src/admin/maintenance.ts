@@ -1,7 +1,9 @@
 import type {
+  Alarm,
   AlarmKind,
   HashKvResult,
   HashResult,
+  Header,
   MemberId,
   RequestRatesResult,
   StatusResult,
@@ -10,9 +12,19 @@ import type { CallOptions } from '../calls/call.ts';
 import { Client } from '../core/client.ts';
 import { type Wire, wireOf } from '../core/wire.ts';
 import { errorFromCode } from '../errors/errors.ts';
-import type { AlarmsReply, DisarmOptions } from '../kv/options.ts';
 import { operatorCalls } from './admin-calls.ts';
 import { fetchSnapshot, type Snapshot, type SnapshotOptions } from './snapshot.ts';
+
+/** Selects the alarms to clear; omitted fields match all alarms. */
+export interface DisarmOptions extends CallOptions {
+  readonly memberId?: MemberId | undefined;
+  readonly alarm?: AlarmKind | undefined;
+}
+
+export interface AlarmsReply {
+  readonly header: Header;
+  readonly alarms: readonly Alarm[];
+}
 
 /**
  * Member status, alarms, checksums, snapshots and leadership transfer: `new Maintenance(client)`.

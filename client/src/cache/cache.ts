@@ -15,6 +15,7 @@ import {
 } from '../kv/key-value.ts';
 import { checkedOptions, checkedValues, type OptionRules, rule } from '../options/option-rules.ts';
 import { warn, warnOnce } from '../options/option-warnings.ts';
+import type { CacheOrigin } from '../space/space.ts';
 import { type DecodeOptions, decoded, isKeyOfTypes, type SpaceRange } from '../space/space-keys.ts';
 import { describeFailures, type Failures, unavailable } from '../transport/connection-failures.ts';
 import { type LockFilterOption, lockFilter } from '../watch/lock-filter.ts';
@@ -56,13 +57,6 @@ interface Slot<Entry> {
 interface Reader {
   readonly dirty: Map<string, KeyValue>;
   wake: (() => void) | undefined;
-}
-
-/** The part of a {@link Space} that {@link LiveCache.open} uses. */
-export interface CacheOrigin<Entry> {
-  readonly client: Client;
-  selector(range: SpaceRange): Selector;
-  readonly shape: (kv: KeyValue) => Entry;
 }
 
 export interface CacheSource<Entry> {

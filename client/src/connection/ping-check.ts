@@ -1,5 +1,4 @@
 import type { Clock } from '../base/clock.ts';
-import type { Call } from '../calls/call.ts';
 import type { Channel } from './channel.ts';
 import type { ConnectionSettings } from './connection.ts';
 
@@ -14,10 +13,16 @@ const bytesPerStep = 128 * 1024;
 /** Each silence within this time adds {@link stepsToAnswer}, so that clients of a slow cluster stay. */
 const recentMs = 30_000;
 
+interface CallInFlight {
+  readonly frame: string;
+  readonly idempotent: boolean;
+  readonly numbered: boolean;
+}
+
 export interface PingCheckOptions {
   readonly settings: ConnectionSettings;
   readonly clock: Clock;
-  callsInFlight(): Iterable<Call>;
+  callsInFlight(): Iterable<CallInFlight>;
 }
 
 /**

@@ -14,8 +14,6 @@ import * as changes from '../kv/conditional-writes.ts';
 import { type Bytes, type KeyValue, type Selector, wireSelector } from '../kv/key-value.ts';
 import { checkKeyOptions } from '../kv/option-names.ts';
 import type {
-  ClientOptions,
-  CloseOptions,
   CompactOptions,
   DeleteOptions,
   DeleteReply,
@@ -49,6 +47,7 @@ import {
 import { TxnBuilder } from '../kv/txn-builder.ts';
 import { unavailable } from '../transport/connection-failures.ts';
 import { type skipped, Watch, type WatchEvent, type WatchRequest } from '../watch/watch.ts';
+import type { ClientOptions, CloseOptions } from './client-options.ts';
 import { Leases } from './leases.ts';
 import { bindWire, Wire } from './wire.ts';
 

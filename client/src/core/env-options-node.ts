@@ -10,8 +10,8 @@ import { messageOf } from '../base/error-message.ts';
 import { isObject } from '../base/is-object.ts';
 import type { ClientAuth } from '../connection/login.ts';
 import { invalid } from '../errors/errors.ts';
-import type { ClientOptions } from '../kv/options.ts';
 import type { ClientTls } from '../transport/transport.ts';
+import type { ClientOptions } from './client-options.ts';
 
 /** Fills in the options that are not given from the variables of the process. @throws InvalidError */
 export function withVariables(options: ClientOptions): ClientOptions {

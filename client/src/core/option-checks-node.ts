@@ -3,7 +3,6 @@
 import { isObject } from '../base/is-object.ts';
 import type { CallOptions } from '../calls/call.ts';
 import type { ConnectionSettings } from '../connection/connection.ts';
-import type { ClientOptions, CloseOptions } from '../kv/options.ts';
 import {
   checkedOptions,
   checkedValues,
@@ -12,6 +11,7 @@ import {
   rule,
 } from '../options/option-rules.ts';
 import type { WatchOptions } from '../watch/watch.ts';
+import type { ClientOptions, CloseOptions } from './client-options.ts';
 import type { LeaseRequest } from './leases.ts';
 
 const amount = rule.orText(rule.number('a number, 0 or more', (value) => value >= 0));

@@ -19,7 +19,6 @@ import { Link } from '../connection/link.ts';
 import { type ClientAuth, Login, loginId } from '../connection/login.ts';
 import { StoreIdentity } from '../connection/store-identity.ts';
 import { ClosedError, invalid } from '../errors/errors.ts';
-import type { ClientOptions } from '../kv/options.ts';
 import { currentValue } from '../options/option-value.ts';
 import { describeFailures, type Failures } from '../transport/connection-failures.ts';
 import {
@@ -31,6 +30,7 @@ import {
 import type { WatchOptions } from '../watch/watch.ts';
 import type { WatchObserver } from '../watch/watch-state.ts';
 import { type OpenWatch, Watcher, type WatchLink } from '../watch/watcher.ts';
+import type { ClientOptions } from './client-options.ts';
 
 /**
  * The client reads the member list again after this many heartbeats, which are sent every two seconds. Otherwise it

@@ -5,8 +5,8 @@ import { messageOf } from '../base/error-message.ts';
 import { Client } from '../core/client.ts';
 import { wireOf } from '../core/wire.ts';
 import { LeaseNotFoundError } from '../errors/errors.ts';
-import type { GuardedLease } from '../platform/platform.ts';
 import { untilGone } from '../runtime/process-table-node.ts';
+import type { GuardedLease } from '../session/lease-guard.ts';
 import { type Orders, parseOrders } from './messages-node.ts';
 import { endWork, withCommandFound } from './orphan-processes-node.ts';
 

@@ -1,8 +1,8 @@
 /** What a holder tells its guardian: lines `NAME JSON`, of which the last of each name counts. */
 
 import type { ClientAuth } from '../connection/login.ts';
-import type { GuardedLease } from '../platform/platform.ts';
 import type { ListedProcess } from '../runtime/process-table-node.ts';
+import type { GuardedLease } from '../session/lease-guard.ts';
 import type { ClientTls } from '../transport/transport.ts';
 
 /** What works besides the holder. `variable` is a `NAME=value` that only the command has. */

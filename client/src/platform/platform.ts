@@ -1,7 +1,8 @@
-import type { LeaseId } from '@lockstep/client/protocol';
 import type { Client } from '../core/client.ts';
 import type { Wire } from '../core/wire.ts';
+import type { Guard, GuardedLease } from '../session/lease-guard.ts';
 import type { HeldLease, RenewerChannel, RenewerEvents } from '../session/lease-renewer.ts';
+import type { Service } from '../shutdown/close-on-signals.ts';
 import type { Dial } from '../transport/transport.ts';
 
 /**
@@ -22,25 +23,4 @@ export interface Platform {
     lease: HeldLease,
     events: RenewerEvents,
   ) => Promise<RenewerChannel>;
-}
-
-export interface Service {
-  readonly drainMs: number;
-  /** Resolves with whether the stop was clean. Never rejects. */
-  readonly stop: () => Promise<boolean>;
-  /** Returns the names of the work that an exit would cut off without a word. */
-  readonly unfinished: () => readonly string[];
-}
-
-export interface GuardedLease {
-  readonly leaseId: LeaseId;
-  readonly ttlMs: number;
-  readonly handoverDelayMs: number;
-}
-
-/** Tells the guardian what has become of a lease. */
-export interface Guard {
-  revoked(): void;
-  /** The lease is no longer renewed, and needs a guardian only until it expires. */
-  abandoned(): void;
 }

@@ -14,8 +14,8 @@ import {
 } from '../errors/errors.ts';
 import { checkedOptions, type OptionRules, rule } from '../options/option-rules.ts';
 import { checkTtl } from '../options/option-warnings.ts';
-import type { Guard, GuardedLease } from '../platform/platform.ts';
 import { type KeepAliveEvents, KeepAliveLoop } from './keep-alive.ts';
+import type { Guard, GuardedLease } from './lease-guard.ts';
 import { type LeaseHold, LeaseHolds } from './lease-holds.ts';
 import { Lifetime, momentOf } from './lease-lifetime.ts';
 import type { HeldEntry, KeyRead } from './lease-renewer.ts';

@@ -8,6 +8,14 @@ import { checkedOptions, type OptionRules, rule } from '../options/option-rules.
 import { warn } from '../options/option-warnings.ts';
 import { announceStop, checkedClient } from '../recipe-support/client-internals.ts';
 
+export interface Service {
+  readonly drainMs: number;
+  /** Resolves with whether the stop was clean. Never rejects. */
+  readonly stop: () => Promise<boolean>;
+  /** Returns the names of the work that an exit would cut off without a word. */
+  readonly unfinished: () => readonly string[];
+}
+
 export interface CloseOnSignalsOptions {
   /**
    * Total time allowed for `before`, tasks that hold locks, and `after`, in milliseconds. Default

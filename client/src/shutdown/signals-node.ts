@@ -4,8 +4,8 @@ import { isMainThread } from 'node:worker_threads';
 import { pause, systemClock } from '../base/clock.ts';
 import { reasonBehind } from '../base/linked-controller.ts';
 import { ClosedError, invalid } from '../errors/errors.ts';
-import type { Service } from '../platform/platform.ts';
 import { shared } from '../runtime/process-globals-node.ts';
+import type { Service } from './close-on-signals.ts';
 import { onNpmShellKilled, warnIfPm2KillsEarly } from './npm-and-pm2-node.ts';
 
 /** From systemd and containers; from Ctrl-C and pm2; from nodemon. */

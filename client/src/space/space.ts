@@ -1,4 +1,3 @@
-import type { CacheOrigin } from '../cache/cache.ts';
 import type { CallOptions } from '../calls/call.ts';
 import type { Client } from '../core/client.ts';
 import { invalid } from '../errors/errors.ts';
@@ -23,6 +22,13 @@ import {
   SpaceKeys,
   type SpaceRange,
 } from './space-keys.ts';
+
+/** The part of a {@link Space} that {@link LiveCache.open} uses. */
+export interface CacheOrigin<Entry> {
+  readonly client: Client;
+  selector(range: SpaceRange): Selector;
+  readonly shape: (kv: KeyValue) => Entry;
+}
 
 /**
  * Typed access to the keys under one prefix. A codec converts the values, and keys are relative to
