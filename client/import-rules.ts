@@ -1,84 +1,126 @@
 import type { ModuleRule } from '../test/lint/module-rule.ts';
 
+/** A folder in `client/src`. */
+interface Layer extends Pick<ModuleRule, 'node' | 'libraries'> {
+  readonly folder: string;
+  /** The files that browsers never load. Only they may import `node`, `libraries` or each other. */
+  readonly nodeFiles?: readonly string[] | 'all';
+}
+
+/** The layers above `base`, lowest first. Each may import only from those before it. */
+const layers: readonly Layer[] = [
+  { folder: 'errors', nodeFiles: ['instanceof-node.ts'] },
+  {
+    folder: 'runtime',
+    nodeFiles: 'all',
+    node: ['async_hooks', 'child_process', 'fs/promises', 'path'],
+  },
+  { folder: 'options' },
+  {
+    folder: 'tracing',
+    nodeFiles: ['debug-log-node.ts', 'trace-node.ts'],
+    node: ['async_hooks', 'diagnostics_channel', 'util'],
+  },
+  {
+    folder: 'transport',
+    nodeFiles: ['frames-node.ts', 'http-get-node.ts', 'proxy-node.ts', 'transport-node.ts'],
+    node: ['buffer', 'crypto', 'http', 'https', 'net', 'tls'],
+    libraries: ['ws'],
+  },
+  { folder: 'connection', nodeFiles: ['dns-discovery-node.ts'], node: ['dns', 'dns/promises'] },
+  { folder: 'calls' },
+  { folder: 'kv' },
+  { folder: 'watch' },
+  { folder: 'core', nodeFiles: ['env-options-node.ts', 'option-checks-node.ts'], node: ['fs'] },
+  { folder: 'admin' },
+  { folder: 'documents' },
+  { folder: 'space' },
+  { folder: 'stm' },
+  { folder: 'cache' },
+  {
+    folder: 'session',
+    nodeFiles: ['keep-alive-thread.ts', 'preloads-node.ts', 'renewal-thread-node.ts'],
+    node: ['events', 'worker_threads'],
+  },
+  {
+    folder: 'guardian',
+    nodeFiles: 'all',
+    node: ['child_process', 'fs', 'stream/consumers', 'timers/promises', 'url'],
+  },
+  { folder: 'recipe-support' },
+  { folder: 'live-document' },
+  {
+    folder: 'shutdown',
+    nodeFiles: ['npm-and-pm2-node.ts', 'signals-node.ts'],
+    node: ['fs', 'os', 'worker_threads'],
+  },
+  { folder: 'platform', nodeFiles: ['platform-node.ts'], node: ['os'] },
+];
+
+const portableName = ({ folder }: Layer) => `client/${folder}`;
+const nodeName = ({ folder }: Layer) => `client/${folder}: Node only`;
+
+/** Modules that need a rule of their own, by the folder that contains them. */
+const innerModules: Readonly<Record<string, readonly string[]>> = {
+  connection: ['store identity'],
+  kv: ['client/kv: option names'],
+};
+
+function portableModules(visible: readonly Layer[]): string[] {
+  const names = visible.flatMap((layer) => [
+    portableName(layer),
+    ...(innerModules[layer.folder] ?? []),
+  ]);
+  return ['protocol', 'base', ...names];
+}
+
+function rulesOf(layer: Layer, index: number): ModuleRule[] {
+  const { folder, nodeFiles, ...external } = layer;
+  const path = `client/src/${folder}`;
+  const visible = layers.slice(0, index + 1);
+  const allowed = portableModules(visible);
+  // `#platform` points upward by design: it is how portable code reaches the Node-only files.
+  if (allowed.includes('client/connection')) allowed.push('client/platform: Node only');
+  const portable = { name: portableName(layer), files: [path], modules: allowed };
+  if (nodeFiles === undefined) return [portable];
+  const nodeOnly = {
+    name: nodeName(layer),
+    files: nodeFiles === 'all' ? [path] : nodeFiles.map((file) => `${path}/${file}`),
+    modules: [...allowed, ...visible.map(nodeName)],
+    ...external,
+  };
+  return nodeFiles === 'all' ? [nodeOnly] : [nodeOnly, portable];
+}
+
 /** The modules of this package and their allowed imports. A file belongs to the first module that lists it. */
 export const modules: readonly ModuleRule[] = [
   { name: 'protocol', files: ['client/protocol'] },
-  {
-    name: 'base',
-    files: ['client/src/base'],
-  },
+  { name: 'base', files: ['client/src/base'] },
   {
     name: 'store identity',
     files: ['client/src/connection/store-identity.ts'],
     modules: ['protocol'],
   },
+  // One table lists the options of every call on keys, and is type-checked against `WatchOptions`.
   {
-    name: 'process group',
-    files: ['client/src/runtime/process-group-node.ts', 'client/src/runtime/process-table-node.ts'],
-    modules: ['base'],
-    node: ['child_process', 'fs/promises'],
+    name: 'client/kv: option names',
+    files: ['client/src/kv/option-names.ts'],
+    modules: ['client/options', 'client/calls', 'client/kv'],
+    types: ['client/watch'],
   },
-  {
-    name: 'guardian',
-    files: ['client/src/guardian'],
-    modules: ['base', 'process group', 'client'],
-    node: ['child_process', 'fs', 'stream/consumers', 'timers/promises', 'url'],
-  },
+  ...layers.flatMap(rulesOf),
   {
     name: 'client: shared on Node',
     files: ['client/src/internal-node.ts'],
-    modules: ['process group', 'guardian', 'client: Node alone'],
-  },
-  // Of the client itself, only these files may import Node modules or `ws`, because the rest also runs in browsers.
-  {
-    name: 'client: Node alone',
-    files: [
-      'client/src/runtime/async-context-node.ts',
-      'client/src/tracing/debug-log-node.ts',
-      'client/src/runtime/deno-permissions-node.ts',
-      'client/src/errors/instanceof-node.ts',
-      'client/src/transport/frames-node.ts',
-      'client/src/transport/http-get-node.ts',
-      'client/src/platform/platform-node.ts',
-      'client/src/transport/proxy-node.ts',
-      'client/src/runtime/process-globals-node.ts',
-      'client/src/connection/dns-discovery-node.ts',
-      'client/src/tracing/trace-node.ts',
-      'client/src/transport/transport-node.ts',
-      'client/src/core/option-checks-node.ts',
-      'client/src/runtime/replace-file-node.ts',
-      'client/src/session/renewal-thread-node.ts',
-      'client/src/session/keep-alive-thread.ts',
-      'client/src/shutdown/npm-and-pm2-node.ts',
-      'client/src/shutdown/signals-node.ts',
-      'client/src/core/env-options-node.ts',
-    ],
-    modules: ['base', 'protocol', 'client', 'guardian'],
-    libraries: ['ws'],
-    node: [
-      'async_hooks',
-      'buffer',
-      'crypto',
-      'diagnostics_channel',
-      'dns',
-      'dns/promises',
-      'events',
-      'fs',
-      'fs/promises',
-      'http',
-      'https',
-      'net',
-      'os',
-      'path',
-      'timers/promises',
-      'tls',
-      'util',
-      'worker_threads',
+    modules: [
+      'client/runtime: Node only',
+      'client/transport: Node only',
+      'client/guardian: Node only',
     ],
   },
   {
     name: 'client',
-    files: ['client/src'],
-    modules: ['base', 'protocol', 'store identity', 'client: Node alone'],
+    files: ['client/src/index.ts', 'client/src/internal.ts', 'client/src/deprecated-exports.ts'],
+    modules: portableModules(layers),
   },
 ];

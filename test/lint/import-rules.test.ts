@@ -176,9 +176,9 @@ describe('the import rules forbid', () => {
   const never: readonly (readonly [string, string])[] = [
     ['client/protocol', "import 'ws'"],
     ['client/protocol', "import '../src/core/client.ts'"],
-    ['client/src', "import '@lockstep/server'"],
-    ['client/src', "import 'node:fs'"],
-    ['client/src', "import 'ws'"],
+    ['client/src/core', "import '@lockstep/server'"],
+    ['client/src/core', "import 'node:fs'"],
+    ['client/src/core', "import 'ws'"],
     ['server/src/core/base', "import 'node:crypto'"],
     ['server/src/core/base', "import { frameText } from '@lockstep/client/protocol'"],
     ['server/src/core/raft', "import '../mvcc/store.ts'"],
