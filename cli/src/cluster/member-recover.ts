@@ -17,10 +17,8 @@ export const recover = verb({
     ...bumpOption,
   },
   examples: `
-# requires a stopped member's data directory, so this example creates one first
-lockstep snapshot save rest.snap --force
-lockstep snapshot restore rest.snap --data-dir ./rest
-lockstep member recover --data-dir ./rest --yes`,
+# stop the member first
+lockstep member recover --data-dir ./member-data --yes`,
   async run({ io }, { dataDir, yes: confirmed = false, bumpRevision }) {
     const revisionBump = bumpOf(bumpRevision);
     const { recoverMember } = await import('@lockstep/server/backup');

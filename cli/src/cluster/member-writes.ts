@@ -12,10 +12,8 @@ export const writes = verb({
     '--from <index>': 'log index to start from (default: the first entry in the log)',
   },
   examples: `
-# requires a stopped member's data directory, so this example creates one first
-lockstep snapshot save last.snap --force
-lockstep snapshot restore last.snap --data-dir ./last
-lockstep member writes --data-dir ./last`,
+# stop the member first
+lockstep member writes --data-dir ./member-data`,
   async run(context, options) {
     const { io } = context;
     const from = wholeNumber(options.from, '--from');

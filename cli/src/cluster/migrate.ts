@@ -23,7 +23,7 @@ const migrateOptions = {
   '--etcd-cacert <file>': 'CA certificates for verifying the etcd cluster; enables TLS',
   '--etcd-cert <file>': 'client certificate for the etcd cluster',
   '--etcd-key <file>': 'private key for --etcd-cert',
-  '--etcd-user <name:password>': 'credentials for the etcd cluster (LOCKSTEP_ETCD_USER)',
+  '--etcd-user <name:password>': 'credentials for the etcd cluster (default: $LOCKSTEP_ETCD_USER)',
 } as const;
 
 type MigrateOptions = OptionsOf<typeof migrateOptions>;

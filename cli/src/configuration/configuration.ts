@@ -33,7 +33,6 @@ export const configurationVerbs = [
     },
     help: copyHelp,
     examples: `
-lockstep put staging/color blue
 # preview the changes to production, then apply them
 lockstep copy staging/ production/ --dry-run
 lockstep copy staging/ production/ --yes`,
@@ -53,7 +52,6 @@ lockstep copy staging/ production/ --yes`,
     },
     help: copyHelp,
     examples: `
-lockstep put feature/beta on
 lockstep rename feature/beta feature/search --exact --yes
 lockstep rename feature/ switches/ --yes`,
     run: (context, given) => copy(context, given, { renames: true, deletes: false }),

@@ -25,7 +25,6 @@ requires GNU cp. Without it the ACL is lost, and the file's group gets the permi
 mask. On such systems, set a default ACL on the directory instead:
   setfacl -d -m u:app:r DIRECTORY`,
   examples: `
-lockstep put app/db/port 5432
 lockstep export app/
 lockstep export app/ app.yaml`,
   parse(given, command, { output }) {

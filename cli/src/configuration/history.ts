@@ -19,8 +19,6 @@ restore the values from an earlier revision, use "lockstep revert".
 The current leader's archive settings apply to all members. The archive's age limit is approximate:
 a value can outlive it by up to 10%, and never by more than an hour.`,
   examples: `
-lockstep put app/color blue
-lockstep put app/color red
 lockstep history app/color
 # the last 5 changes to any key under app/
 lockstep history app/ --prefix --limit 5`,

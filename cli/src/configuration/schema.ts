@@ -13,10 +13,6 @@ import {
 /** The cluster version from which members enforce schemas. A gateway to an etcd reports 0. */
 const enforcedSince = 5;
 
-const flagsSchema = `
-echo '{"additionalProperties": {"type": "boolean"}}' > flags.schema.json
-lockstep schema set flags/ flags.schema.json`;
-
 export const schema = group({
   name: 'schema',
   summary: 'validate values against a JSON Schema',
@@ -45,7 +41,9 @@ validating a write to 2 seconds and 256 MiB. A pattern with nested quantifiers, 
 exceed the time limit. If the member is too busy to finish validating, the client retries the write.
 
 Schemas are stored under .lockstep-schema/. You need read access to that prefix to get or list them.`,
-      examples: `${flagsSchema}
+      examples: `
+echo '{"additionalProperties": {"type": "boolean"}}' > flags.schema.json
+lockstep schema set flags/ flags.schema.json
 lockstep put flags/search true`,
       async run(context, { prefix: given, file }) {
         const { prefix, key, text } = await schemaToSet(given, file);
@@ -67,7 +65,7 @@ lockstep put flags/search true`,
       usage: 'get <prefix>',
       summary: 'print the schema for a prefix',
       description: 'Prints the JSON Schema for a prefix. Exits with 1 if there is none.',
-      examples: `${flagsSchema}
+      examples: `
 lockstep schema get flags/`,
       async run(context, { prefix: given }) {
         const { prefix, key } = await placeOf(given);
@@ -96,7 +94,7 @@ lockstep schema get flags/`,
       usage: 'delete <prefix>',
       summary: 'delete the schema for a prefix',
       description: 'Deletes the JSON Schema for a prefix. The keys themselves are not affected.',
-      examples: `${flagsSchema}
+      examples: `
 lockstep schema delete flags/`,
       async run(context, { prefix: given }) {
         const { prefix, key } = await placeOf(given);

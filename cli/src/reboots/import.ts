@@ -26,7 +26,6 @@ etcd v2 nodes, or the output of "etcdctl get --prefix ... -w json". To name the 
 =NAME. locksmith identifies hosts by machine ID, which is converted to the ID that FleetLock clients
 and agents use. A group with a limit of 0 or less is imported as paused.`,
   examples: `
-echo '{"semaphore":1,"max":2,"holders":["1c09ca98649c4c7abc779cd04c96812e"]}' > web.json
 lockstep reboot import locksmith web.json --group web
 lockstep reboot import locksmith web.json --group web --apply`,
   async run(context, { from, file, group, groupMap = [], apply = false }) {

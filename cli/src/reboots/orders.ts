@@ -32,12 +32,6 @@ const targetOptions = {
   '--reason <text>': 'reason, shown by "status" and "history"',
 };
 
-/** Makes the examples work without a fleet. */
-const hostForATry = `
-# add a host for this example
-echo '{"total_slots":1,"holders":["web-1"]}' > web-1.json
-lockstep reboot import airlock web-1.json --group web --apply`;
-
 export const orderVerbs = [
   verb({
     usage: 'pause',
@@ -120,9 +114,9 @@ lockstep reboot resume --all --reason 'the image is fixed'`,
       '--ignore-windows':
         'allow the reboot outside maintenance windows and during blackouts; requires --reason',
       '--for <duration>':
-        'cancel the request if the host has no slot after this long (1h with --ignore-windows, otherwise never)',
+        'cancel the request if the host has no slot after this long (default: 1h with --ignore-windows, otherwise never)',
     },
-    examples: `${hostForATry}
+    examples: `
 lockstep reboot now web-1 --reason 'a new kernel'
 lockstep reboot now web-1 --reason 'CVE-2027-1234' --ignore-windows`,
     parse({ host, group, reason = '', for: length, ignoreWindows = false }) {
@@ -149,7 +143,7 @@ lockstep reboot now web-1 --reason 'CVE-2027-1234' --ignore-windows`,
       "Releases a host's slot so that other hosts can reboot. Use this only if the host " +
       'cannot release the slot itself. If the host comes back, it cannot use the old slot.',
     options: { '--reason <text>': 'reason to record in the history (required)' },
-    examples: `${hostForATry}
+    examples: `
 lockstep reboot release web-1 --reason 'its board is broken'`,
     parse({ host, reason = '' }) {
       if (reason.trim() !== '') return { host, reason };
@@ -199,7 +193,7 @@ lockstep reboot confirm web-1 --reason 'it has a new mainboard'`,
       'host if it is restarted, for example by systemd. A paused host stays paused until you ' +
       'run "lockstep reboot resume --host".',
     options: { '--reason <text>': 'reason to record in the history' },
-    examples: `${hostForATry}
+    examples: `
 lockstep reboot decommission web-1 --reason 'scaled down'`,
     run(context, { host, reason = '' }) {
       const done = 'was decommissioned; its record and any slot were removed';

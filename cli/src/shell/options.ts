@@ -18,18 +18,27 @@ export interface OptionRow {
 }
 
 /** Returns the rows of options that the help lists under a heading. */
-export function underHeading(
+export function underHeading<const Table extends OptionTable>(
   heading: string,
-  options: Readonly<Record<string, string>>,
-): Record<string, OptionRow> {
-  return Object.fromEntries(
-    Object.entries(options).map(([flags, help]) => [flags, { help, heading }]),
-  );
+  options: Table,
+): AsRows<Table> {
+  const rows = Object.entries(options).map(([flags, row]) => [flags, { ...rowOf(row), heading }]);
+  return Object.fromEntries(rows);
+}
+
+type AsRows<Table> = {
+  readonly [Flags in keyof Table]: Table[Flags] extends string
+    ? { readonly help: string }
+    : Table[Flags];
+};
+
+function rowOf(option: string | OptionRow): OptionRow {
+  return typeof option === 'string' ? { help: option } : option;
 }
 
 export function addOptions(command: Command, table: OptionTable): Command {
   for (const [flags, given] of Object.entries(table)) {
-    const row: OptionRow = typeof given === 'string' ? { help: given } : given;
+    const row = rowOf(given);
     const option = new Option(flags, row.help).default(row.default);
     if (row.choices !== undefined) option.choices(row.choices);
     if (row.collect !== undefined) option.argParser(row.collect);

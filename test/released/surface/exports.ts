@@ -51,6 +51,7 @@ const mayChange = [
   /^(member|word) @lockstep\/server\/etcd-flags .*-/,
   // Messages that only an internal entry point exports as literal types.
   /^word @lockstep\/client\/internal optionRule\.\w+\.must /,
+  /^word \S+\/internal\/description (group|fleet)Rows\.\w+\.(help|label|remove|unset) /,
   // Placeholders in help texts: `unit:<name>`.
   /^word .*<.+>/,
 ];

@@ -32,6 +32,29 @@ const longRunning: readonly (readonly [line: RegExp, startedOutput: RegExp])[] =
 /** These would change the services, the store or the boot loader of the machine. Their tests give them a folder. */
 const changeTheMachine = ['member init', 'member invite', 'member join', 'reboot end-trial-boots'];
 
+const stoppedMember = [
+  'lockstep snapshot save member.snap --force',
+  'lockstep snapshot restore member.snap --data-dir ./member-data',
+];
+
+/** Creates what a command's examples assume to exist. Like the examples, each line runs only once. */
+const fixtures = {
+  copy: ['lockstep put staging/color blue'],
+  rename: ['lockstep put feature/beta on'],
+  export: ['lockstep put app/db/port 5432'],
+  history: ['lockstep put app/color blue', 'lockstep put app/color red'],
+  'member recover': stoppedMember,
+  'member writes': stoppedMember,
+  'reboot agent-role': ['lockstep reboot groups set web --limit 1'],
+  'reboot import': [
+    `echo '{"semaphore":1,"max":2,"holders":["1c09ca98649c4c7abc779cd04c96812e"]}' > web.json`,
+  ],
+  'reboot now': [
+    `echo '{"total_slots":1,"holders":["web-1"]}' > web-1.json`,
+    'lockstep reboot import airlock web-1.json --group web --apply',
+  ],
+};
+
 /** Returns the lines under "Examples:" in the help text of each command. */
 async function examples(): Promise<Map<string, string[]>> {
   const found = new Map<string, string[]>();
@@ -126,7 +149,7 @@ describe('the examples of the help texts', () => {
     const typed = new Set<string>();
     const typeAll = async (verbs: readonly string[]): Promise<void> => {
       for (const [verb, line] of verbs.flatMap((one) =>
-        (shown.get(one) ?? []).map((line) => [one, line] as const),
+        [...(fixtures[one] ?? []), ...shown.get(one)].map((line) => [one, line] as const),
       )) {
         // Some examples belong to several commands.
         if (typed.has(line) || changeTheMachine.includes(verb)) continue;

@@ -10,9 +10,8 @@ export const agentRole = verb({
     "cannot write other hosts' records. Such an agent must use --no-coordinate and relies " +
     'on "lockstep reboot serve" to grant slots. If the host has not registered yet, HOST is ' +
     'the ID printed by "lockstep reboot agent --dry-run".',
-  options: { '--group <name>': "the host's group (the one it is registered in)" },
+  options: { '--group <name>': "the host's group (default: the one it is registered in)" },
   examples: `
-lockstep reboot groups set web --limit 1
 lockstep reboot agent-role web-1 --group web
 echo secret | lockstep user add web-1
 lockstep user grant-role web-1 reboot-agent-web-1`,

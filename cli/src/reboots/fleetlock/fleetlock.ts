@@ -29,7 +29,7 @@ export const fleetlock = group({
         'Waits for a slot and holds it until "fleetlock unlock", even if the job exits first.',
       options: {
         ...holderOptions,
-        '--wait <duration>': 'maximum time to wait (no limit)',
+        '--wait <duration>': 'maximum time to wait (default: no limit)',
       },
       help: `
 Exit codes: 0 slot acquired, 1 rejected (unknown group or invalid token), 2 no response within

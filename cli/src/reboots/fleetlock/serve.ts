@@ -11,7 +11,7 @@ import {
 const serveOptions = {
   '--listen <host:port>': { help: 'listen address', default: '127.0.0.1:3333' },
   '--hold <duration>': { help: 'maximum time that a request waits for a slot', default: '10s' },
-  '--base-path <path>': 'path prefix for /v1/pre-reboot and /v1/steady-state (/)',
+  '--base-path <path>': 'path prefix for /v1/pre-reboot and /v1/steady-state (default: /)',
   '--notify <url>': {
     help: 'webhook URL for events, or the absolute path of a file containing it; can be repeated',
     collect: repeated,

@@ -27,16 +27,27 @@ const argumentNames: Readonly<Record<SettingKind, string>> = {
   token: 'file',
 };
 
+const headings: Readonly<Record<string, readonly string[]>> = {
+  'Limits:': ['limit', 'zoneLimit', 'writeOff', 'priority'],
+  'Schedule:': ['windows', 'blackouts', 'timeZone', 'gapMs'],
+  'Health checks:': ['checks', 'conditions', 'balancers', 'soakMs'],
+  'Canary:': ['canary', 'canaryForMs'],
+  'Failures:': ['startWithinMs', 'overdueAfterMs', 'breakAfter', 'decommissionAfterMs', 'bootsMax'],
+  'FleetLock:': ['tokenSha256'],
+};
+
 /** Returns the options of all settings. */
 export function settingOptions(rows: Rows): OptionTable {
   const options: Record<string, OptionTable[string]> = {};
   for (const [name, row] of Object.entries(rows)) {
     const { set, remove } = optionNames(name, row);
     const unset = unsetText(row);
-    const help = `${row.help}${isList(row) ? '; can be repeated' : ''}${unset === 'none' ? '' : ` (${unset})`}`;
+    const help = `${row.help}${isList(row) ? '; can be repeated' : ''}${unset === 'none' ? '' : ` (default: ${unset})`}`;
     const flags = `${set} <${argumentNames[row.kind]}>`;
-    options[flags] = isList(row) ? { help, collect: repeated } : help;
-    if (row.remove !== undefined) options[remove] = row.remove;
+    const heading =
+      Object.keys(headings).find((one) => headings[one]?.includes(name)) ?? 'Options:';
+    options[flags] = { help, heading, ...(isList(row) && { collect: repeated }) };
+    if (row.remove !== undefined) options[remove] = { help: row.remove, heading };
   }
   return options;
 }

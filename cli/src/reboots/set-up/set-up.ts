@@ -19,9 +19,9 @@ export const setUpVerbs = [
         help: "URL of HAProxy's stats page, where agents check whether their hosts are in rotation; can be repeated",
         collect: repeated,
       },
-      '--group <name>': 'group for the hosts (web)',
+      '--group <name>': 'group for the hosts (default: web)',
       '--address <address>':
-        "HOST or HOST:PORT that other hosts use to reach the new member (the default route's address)",
+        "HOST or HOST:PORT that other hosts use to reach the new member (default: the default route's address)",
       ...tlsSanOption,
       '--new-token': 'replace the join token; all hosts must then rejoin',
       '--dry-run': 'print what would be done',
@@ -55,10 +55,10 @@ lockstep reboot init --notify https://chat.example/hooks/reboots --dry-run`,
     options: {
       '--serves <url>':
         "health check URL of this host's service, which the agent monitors and drains through its load balancer",
-      '--health-port <port>': agentOptions['--health-port <port>'],
-      '--balancer-delay <duration>': agentOptions['--balancer-delay <duration>'],
-      '--install <how>': agentOptions['--install <how>'],
-      '--trial-boot': agentOptions['--trial-boot'],
+      '--health-port <port>': agentOptions['--health-port <port>'].help,
+      '--balancer-delay <duration>': agentOptions['--balancer-delay <duration>'].help,
+      '--install <how>': agentOptions['--install <how>'].help,
+      '--trial-boot': agentOptions['--trial-boot'].help,
     },
     examples: `
 lockstep reboot join token.txt --serves http://127.0.0.1:8080/health -- --zone rack-7`,

@@ -1,4 +1,9 @@
 /** Inner names that version 1.2 exported from `lockstep/reboot-coordinator/description`. The mark keeps editors from suggesting them. */
+
+export {
+  /** @deprecated Not meant for applications. */ fleetRows,
+  /** @deprecated Not meant for applications. */ groupRows,
+} from './deprecated-rows.ts';
 export {
   /** @deprecated Not meant for applications. */ causeText,
   /** @deprecated Not meant for applications. */ cureText,
@@ -6,9 +11,7 @@ export {
   /** @deprecated Not meant for applications. */ downText,
   /** @deprecated Not meant for applications. */ durationOption,
   /** @deprecated Not meant for applications. */ entryReason,
-  /** @deprecated Not meant for applications. */ fleetRows,
   /** @deprecated Not meant for applications. */ fleetSettings,
-  /** @deprecated Not meant for applications. */ groupRows,
   /** @deprecated Not meant for applications. */ groupSettings,
   /** @deprecated Not meant for applications. */ type HostMark,
   /** @deprecated Not meant for applications. */ type HostSign,

@@ -214,19 +214,19 @@ type RowsOf<Policy> = {
 const calendarRows = {
   windows: {
     kind: 'windows',
-    help: 'time in which reboots may begin',
+    help: 'maintenance window in which reboots may start',
     unset: 'always',
     remove: 'allow reboots at any time',
   },
   blackouts: {
     kind: 'windows',
-    help: 'time in which no reboot may begin, not even in a window',
+    help: 'period in which no reboot may start, even inside a window',
     unset: 'never',
     remove: 'remove the blackouts',
   },
   timeZone: {
     kind: 'zone',
-    help: 'time zone of windows without one: Europe/Berlin',
+    help: 'time zone for windows and blackouts, such as Europe/Berlin',
     default: 'UTC',
   },
 } as const satisfies RowsOf<Calendar>;
@@ -239,36 +239,36 @@ const conditionsRow = {
 
 const writeOffRow = {
   kind: 'count',
-  help: 'number of lost hosts that do not use a slot',
+  help: 'how many failed or disconnected hosts do not count against the limit',
   default: policyDefaults.writeOff,
 } as const satisfies SettingRow;
 
 export const groupRows = {
-  limit: { kind: 'limit', help: 'how many hosts may be down at the same time: 2, or 20%' },
+  limit: { kind: 'limit', help: 'how many hosts may be down at the same time, such as 2 or 20%' },
   ...calendarRows,
   gapMs: {
     kind: 'duration',
-    help: 'time from a grant or release of a slot to the next grant: 5m',
+    help: 'minimum time between granting or releasing a slot and granting the next',
     default: policyDefaults.gapMs,
   },
   soakMs: {
     kind: 'duration',
-    help: 'time for which checks must pass after a reboot',
+    help: 'how long health checks must keep passing after a reboot',
     default: policyDefaults.soakMs,
   },
   startWithinMs: {
     kind: 'duration',
-    help: 'time after which an unused slot is released',
+    help: 'how long a host has to start draining before it loses its slot',
     default: policyDefaults.startWithinMs,
   },
   overdueAfterMs: {
     kind: 'duration',
-    help: 'time after the reboot command at which a host that is not back has failed',
+    help: 'how long a host has to come back from a reboot before it counts as failed',
     default: policyDefaults.overdueAfterMs,
   },
   breakAfter: {
     kind: 'count',
-    help: 'number of failed hosts that stop the group until "resume"; 0 disables this',
+    help: 'halt the rollout after this many hosts have failed; 0 means never',
     default: policyDefaults.breakAfter,
     zero: 'never',
     unit: 'failures',
@@ -276,48 +276,49 @@ export const groupRows = {
   writeOff: writeOffRow,
   decommissionAfterMs: {
     kind: 'duration',
-    help: 'time after which a disconnected host without a slot is removed',
+    help: 'remove a host that has been disconnected for this long, unless it holds a slot',
     default: 'never',
     remove: 'do not remove disconnected hosts',
     least: 1,
   },
   bootsMax: {
     kind: 'count',
-    help: 'reboots for the same cause after which a host is quarantined',
-    label: 'boots at most',
+    help: 'quarantine a host after this many reboots for the same cause',
+    label: 'quarantine after',
+    unit: 'reboots',
     default: policyDefaults.bootsMax,
     least: 1,
   },
   canary: {
     kind: 'group',
-    help: 'group that must run a version before the hosts of this group reboot into it',
-    remove: 'do not wait for another group',
+    help: 'group that tests each update first; can be this group itself',
+    remove: 'roll out updates without a canary',
   },
   canaryForMs: {
     kind: 'duration',
-    help: 'how long the canary group must run the version',
+    help: 'how long the canary must stay healthy before other hosts follow',
     default: policyDefaults.canaryForMs,
   },
   priority: {
     kind: 'integer',
-    help: 'groups with a higher priority reboot first if a limit is shared',
+    help: 'higher-priority groups reboot first when they share a fleet or zone limit',
     default: 0,
   },
   checks: {
     kind: 'checks',
-    help: 'check that must pass after a reboot',
-    unset: 'none beside those of the agents',
-    remove: 'remove the checks of the group',
+    help: 'health check that must pass after a reboot',
+    unset: "only each agent's own checks",
+    remove: "remove the group's checks",
   },
   conditions: conditionsRow,
   balancers: {
     kind: 'pages',
-    help: "URL of HAProxy's statistics page, at which the agents read whether their hosts serve",
-    remove: 'read no statistics page',
+    help: "URL of HAProxy's stats page, where agents check whether their hosts are in rotation",
+    remove: 'remove the stats page URLs',
   },
   tokenSha256: {
     kind: 'token',
-    help: 'file with the token that FleetLock clients must send',
+    help: 'file containing the token that FleetLock clients must send',
     remove: 'remove the token',
   },
 } as const satisfies RowsOf<GroupPolicy>;
@@ -326,23 +327,23 @@ export const groupRows = {
 export const fleetRows = {
   limit: {
     kind: 'limit',
-    help: 'how many hosts of the fleet may be down: 5, or 10%',
+    help: 'how many hosts may be down across the fleet, such as 5 or 10%',
     remove: 'remove the limit',
   },
   zoneLimit: {
     kind: 'limit',
-    help: 'how many hosts of each zone (rack or region) may be down',
-    remove: 'remove the limit for zones',
+    help: 'how many hosts may be down in each zone (rack or region)',
+    remove: 'remove the zone limit',
   },
   ...calendarRows,
   gapMs: {
     kind: 'duration',
-    help: 'time from a grant or release of a slot to the next grant, in all groups',
+    help: 'minimum time between granting or releasing a slot and granting the next, in any group',
     default: policyDefaults.gapMs,
   },
   breakAfter: {
     kind: 'count',
-    help: 'number of failed hosts after which a version is blocked',
+    help: 'block a version after this many hosts have failed on it; 0 means never',
     default: policyDefaults.versionBreakAfter,
     zero: 'never',
     unit: 'failures',
