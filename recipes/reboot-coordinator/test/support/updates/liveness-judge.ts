@@ -4,6 +4,7 @@ import { Site } from './site.ts';
 export const rules = {
   arrives: 'a good update reaches every host in time, without a command',
   tested: 'hosts follow a canary only after it has served with the update for the canary period',
+  blocked: 'an update that has failed is never installed or booted again',
   quiet: 'a healthy, patched fleet has no alert',
   noFalseAlarm: 'good updates and routine work raise no alarm',
 } as const;
@@ -20,6 +21,7 @@ export class LivenessJudge extends Site {
   readonly #deadlines = new Map<string, number>();
   /** How long each server has served with each update. Removed servers still count. */
   readonly #servedMs = new Map<string, Map<Server, number>>();
+  readonly #failed = new Set<string>();
   #sampledAt: number | undefined;
 
   get now(): number {
@@ -68,12 +70,17 @@ export class LivenessJudge extends Site {
     }
   }
 
+  override shows(update: string): void {
+    this.#failed.add(update);
+  }
+
   override disrupts(server: Server, packages: readonly string[] | undefined): void {
     super.disrupts(server, packages);
     const { id, group, nextKernel, machine } = server;
-    if (group === this.canaryGroup) return;
     const kernels = nextKernel === machine.running ? [] : [nextKernel];
     for (const update of packages?.map(updateOf) ?? kernels) {
+      if (this.#failed.has(update)) this.breaks('blocked', `${id} gets ${update}`);
+      if (group === this.canaryGroup) continue;
       const isFirst = !this.servers.some((one) => one.updates.includes(update));
       const servedMs = Math.max(0, ...(this.#servedMs.get(update)?.values() ?? []));
       if (!isFirst && servedMs < this.periodMs - toleranceMs)

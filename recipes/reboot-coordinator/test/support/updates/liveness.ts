@@ -155,6 +155,11 @@ class Routine {
     await this.#settle();
     judge.extend(this.#testMs);
     await this.#live(dayMs);
+    // An early fix replaces the bad package, which would hide a block that ends too soon.
+    if (name !== 'linux' && this.#chance.oneIn(2)) {
+      this.reach('a fix that arrives after the rest of its batch');
+      await this.#rollOut();
+    }
     this.#repository.set(name, before);
     this.#release(name);
     // Only the host that failed can clear the other packages of its batch.
