@@ -5,6 +5,7 @@ import { membershipBugs } from './membership-bugs.ts';
 import type { PlantedBug } from './planted-bug.ts';
 import { raftBugs } from './raft-bugs.ts';
 import { readBugs } from './read-bugs.ts';
+import { rebootBugs } from './reboot-bugs.ts';
 import { slipBugs } from './slip-bugs.ts';
 import { stateBugs } from './state-bugs.ts';
 import { storageBugs } from './storage-bugs.ts';
@@ -21,6 +22,7 @@ const planted: readonly PlantedBug[] = [
   ...watchBugs,
   ...lockBugs,
   ...jobBugs,
+  ...rebootBugs,
 ];
 
 /**

@@ -1,0 +1,111 @@
+import type { PlantedBug } from './planted-bug.ts';
+
+const policy = 'recipes/reboot-coordinator/src/policy';
+
+export const rebootBugs: readonly PlantedBug[] = [
+  {
+    name: 'disconnected-host-counted-as-up',
+    edits: [{ file: `${policy}/fleet-host.ts`, find: 'alive === undefined || ', replace: '' }],
+    effect: 'A host whose agent has disconnected no longer counts against the limits.',
+    world: 'fleet',
+    seeds: 40,
+  },
+  {
+    name: 'zone-limit-ignored',
+    edits: [
+      {
+        file: `${policy}/rules/limit-blocks.ts`,
+        find: '{ zoneLimit: limit }',
+        replace: '{ limit }',
+      },
+    ],
+    effect:
+      'A zone gets the fleet limit instead of its own, so too many of its hosts reboot together.',
+    world: 'fleet',
+    seeds: 40,
+  },
+  {
+    name: 'draining-host-counted-as-serving',
+    edits: [{ file: `${policy}/rules/backends.ts`, find: '<= leaving.length', replace: '<= 0' }],
+    effect: 'The last two servers of a backend drain together, each relying on the other.',
+    world: 'backends',
+    seeds: 40,
+  },
+  {
+    name: 'kernel-passes-for-another',
+    edits: [
+      {
+        file: `${policy}/rules/canary.ts`,
+        find: '=> version === target',
+        replace: '=> version !== undefined',
+      },
+    ],
+    effect: 'Once one kernel has passed its canary period, all later kernels skip theirs.',
+    world: 'months',
+    seeds: 40,
+  },
+  {
+    name: 'package-passes-for-its-batch',
+    edits: [
+      {
+        file: `${policy}/rules/canary.ts`,
+        find: 'if (packages.every(',
+        replace: 'if (packages.some(',
+      },
+    ],
+    effect: 'A host installs untested packages along with one that has passed.',
+    world: 'liveness',
+    seeds: 40,
+  },
+  {
+    name: 'canary-period-counted-from-boot',
+    edits: [{ file: `${policy}/passes.ts`, find: 'Math.max(since, at)', replace: 'since' }],
+    effect: 'Healthy time before an installation counts toward its canary period.',
+    world: 'liveness',
+    seeds: 40,
+  },
+  {
+    name: 'canary-forgets-its-packages',
+    edits: [
+      { file: `${policy}/steps/canary-period.ts`, find: ': name, packages,', replace: ': name,' },
+    ],
+    effect: 'A failure during the canary period blocks none of the installed packages.',
+    world: 'updates',
+    seeds: 40,
+  },
+  {
+    name: 'removed-canary-not-blamed',
+    edits: [
+      {
+        file: `${policy}/steps/blame.ts`,
+        find: "case 'removed':",
+        replace: "case 'removed': return undefined;",
+      },
+    ],
+    effect: 'After an autoscaler replaces a failed canary, the next host gets the same update.',
+    world: 'updates',
+    seeds: 40,
+  },
+  {
+    name: 'canary-failure-does-not-block',
+    edits: [
+      { file: `${policy}/version-stops.ts`, find: 'group === name', replace: 'group !== name' },
+    ],
+    effect: 'An update that has failed on its canary continues to roll out.',
+    world: 'updates',
+    seeds: 40,
+  },
+  {
+    name: 'failed-package-unblocked',
+    edits: [
+      {
+        file: `${policy}/releases.ts`,
+        find: '.filter((one) => retesting.packages.includes(one))',
+        replace: '',
+      },
+    ],
+    effect: 'Retesting part of a failed batch also unblocks the package that caused the failure.',
+    world: 'liveness',
+    seeds: 40,
+  },
+];
