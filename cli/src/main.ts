@@ -86,7 +86,10 @@ export async function runProcess(): Promise<void> {
   process.exitCode = await run(isEtcd(command, args) ? ['serve', ...args] : args, processIo);
 }
 
-/** Returns true for a symbolic link named `etcd`, so that a unit or container of an etcd runs a member. */
+/**
+ * Returns true if started through a symlink named `etcd`, so that an etcd unit or container runs a
+ * member.
+ */
 function isEtcd(command: string, [first = '']: readonly string[]): boolean {
   return /^etcd(\.exe)?$/.test(basename(command)) && !/^--?version$/i.test(first);
 }
@@ -156,7 +159,7 @@ function hintFor(text: string, command: Command): string | undefined {
   return undefined;
 }
 
-/** Commands of other tools, with the equivalent of lockstep. */
+/** Other tools' commands, and their lockstep equivalents. */
 const equivalents: Readonly<Record<string, string>> = {
   set: 'To write a key: lockstep put KEY VALUE',
   mk: 'To write a key: lockstep put KEY VALUE',

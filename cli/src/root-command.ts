@@ -93,7 +93,7 @@ function rootCommand(): Command {
         '--endpoints <list>',
         `host:port,... or srv://DOMAIN (LOCKSTEP_ENDPOINTS; default: ${defaultEndpoint})`,
       )
-      // For scripts of etcdctl; --endpoints accepts the same as srv://DOMAIN/NAME.
+      // For etcdctl scripts; equivalent to --endpoints srv://DOMAIN/NAME.
       .addOption(new Option('--discovery-srv <domain>').hideHelp())
       .addOption(new Option('--discovery-srv-name <name>').hideHelp())
       .option(

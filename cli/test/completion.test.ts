@@ -89,7 +89,7 @@ test('the bash script completes commands, options, option values, files and prog
   assert.ok(commands.includes('echo'));
 });
 
-test('the bash script offers every verb and flag at its place, also those that the first help omits', async () => {
+test("the bash script completes every command and flag, including those that the short help omits", async () => {
   const all = (command: Command): Command[] => [command, ...command.commands.flatMap(all)];
   const commands = all(buildProgram(processIo).command);
   const after = (word: string): Promise<string[][]> =>

@@ -134,7 +134,7 @@ test('a section fills in an empty default, and a mistyped prefix beside defaults
 
 test('a large change whose response is lost has its revision all the same', async (t) => {
   const { member, pipe } = await start(t);
-  // The command first tries the size of the change.
+  // The command first tests whether the change fits.
   const rehearsed = member.next('kv.txn').then(() => member.swallowNext('kv.txn'));
   const document = Object.fromEntries(Array.from({ length: 5_000 }, (_, at) => [`k${at}`, at]));
   const importing = pipe('json', JSON.stringify(document), 'a', '--yes', '--keys-only');
@@ -181,7 +181,7 @@ test('import --delete deletes a section that version 1.1 has left below a value'
   }
 });
 
-test('key order changes is a difference', async (t) => {
+test("a change in key order counts as a difference", async (t) => {
   const { pipe, run } = await start(t);
   await pipe('yaml', '{admin: deny, all: allow}', 's', '--yes');
   await pipe('yaml', '{all: allow, admin: deny}', 'p', '--yes');

@@ -354,7 +354,7 @@ for (const words of [
   ['lock', 'a'],
   ['elect', 'a', 'value'],
 ]) {
-  test(`${words[0]} goes on waiting through an outage in which its lease expires`, async (t) => {
+  test(`${words[0]} keeps waiting through an outage in which its lease expires`, async (t) => {
     const member = await fake(t);
     const env = { LOCKSTEP_ENDPOINTS: member.address };
     const client = connect(t, member);

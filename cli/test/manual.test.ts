@@ -35,7 +35,7 @@ const program = buildProgram(processIo).command;
 const nameOf = (command: Command): string => pathOf(command).join(' ');
 const extrasHeading = 'Extras (supported, but no new features are planned):';
 
-/** Returns each heading of a help, with the verbs or flags in its rows. */
+/** Returns each heading in a help text, with the commands or flags under it. */
 function sectionsOf(text: string): [heading: string, names: string[]][] {
   const name = /^ {2}(?:-\w, )?([a-z-]+(?: [a-z-]+)*)(?: [<[]| {2})/gm;
   return [...text.matchAll(/^(\S.*:)\n((?: {2}.*\n)+)/gm)]
@@ -73,7 +73,7 @@ test('the first help has the four uses and the global options, in 45 lines', asy
   }
 });
 
-test('help commands lists every verb once, and the extras last', async () => {
+test("help commands lists every command once, with the extras last", async () => {
   const sections = sectionsOf(await help('commands'));
   const verbs = below(program).filter(({ commands }) => commands.length === 0);
   assert.deepEqual(sections.flatMap(([, names]) => names).sort(), verbs.map(nameOf).sort());
@@ -86,7 +86,7 @@ test('help commands lists every verb once, and the extras last', async () => {
   ]);
 });
 
-test('the help of reboot begins with the verbs of the first week, and ends with the extras', async () => {
+test("the reboot help starts with the everyday commands and ends with the extras", async () => {
   const sections = sectionsOf(await help('reboot'));
   assert.deepEqual(
     [sections[0], sections.at(-1)],
@@ -106,7 +106,7 @@ test('the help of serve begins with eight flags, and has the others in small gro
   for (const [heading, flags] of others) assert.ok(flags.length <= 10, heading);
 });
 
-test('the help of each command has a row for each of its own verbs and flags, and for no other', async () => {
+test("the help for each command lists exactly its own subcommands and flags", async () => {
   for (const command of below(program)) {
     const own = [
       ...command.commands.map((verb) => verb.name()),

@@ -77,7 +77,7 @@ test('snapshot schedule deletes a backup that was cut off before an older one', 
 test('snapshot schedule requests no backup that cannot fit', async (t) => {
   const { into, schedule } = await prepared(t);
   const { bavail, bsize } = statfsSync(into);
-  // A file with a hole takes no room.
+  // A sparse file uses no disk space.
   truncateSync(join(into, old[1]), 2 * bavail * bsize);
   const { exitCode, stderr } = await lockstep([...schedule, '--once']);
   assert.equal(exitCode, 1);

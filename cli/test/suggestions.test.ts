@@ -74,7 +74,7 @@ test('wrong commands in pages and messages are found', async () => {
   );
 });
 
-test('the help of a verb may omit arguments, but its messages may not', async () => {
+test("help text may omit arguments, but messages may not", async () => {
   const source = `verb({\n  description: 'See "lockstep get".',\n  run: () => warn('run "lockstep del"'),\n});`;
   const faults = await faultsOf(commandsInSource('a.ts', source));
   assert.deepEqual(

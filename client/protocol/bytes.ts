@@ -14,7 +14,7 @@ const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 // biome-ignore lint/suspicious/noControlCharactersInRegex: the range is all of ASCII, on purpose.
 const ascii = /^[\x00-\x7f]*$/;
 const loneSurrogate = /[\uD800-\uDBFF](?![\uDC00-\uDFFF])|(?<![\uD800-\uDBFF])[\uDC00-\uDFFF]/;
-/** A repeated group would overflow the stack for some megabytes. */
+/** A repeated group would overflow the stack on inputs of a few megabytes. */
 const base64Alphabet = /^[a-z\d+/]*={0,2}$/i;
 const charactersPerCall = 8192;
 

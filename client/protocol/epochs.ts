@@ -1,6 +1,8 @@
 import type { Epoch } from './watch-model.ts';
 
-/** Notices a store that was set back, also after it has passed the revisions that it had lost [W-16]. */
+/**
+ * Detects that a store was rolled back, even after it has advanced past the lost revisions [W-16].
+ */
 export class SeenEpochs {
   /** The highest revision that was seen together with its epoch. */
   revision = 0;

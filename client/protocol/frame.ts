@@ -63,7 +63,7 @@ export function formatResult(id: RequestId, result: ResultOf<MethodName>): strin
   return formatResultJson(id, JSON.stringify(result));
 }
 
-/** @param json of the result. */
+/** @param json the serialized result. */
 export function formatResultJson(id: RequestId, json: string): string {
   return `{"jsonrpc":"2.0","id":${formatId(id)},"result":${json}}`;
 }

@@ -5,7 +5,7 @@ import type { WireEvent } from './watch-model.ts';
 export interface HistoryParams extends KeySelector {
   /** The latest revision to return; 0 or absent for the current one. */
   readonly revision?: number | undefined;
-  /** Of `revision` itself, return only the keys after this key. */
+  /** Within `revision` itself, return only the keys after this one. */
   readonly after?: WireBytes | undefined;
   /** Maximum number of changes; 0 or absent: as many as fit into the chunk. */
   readonly limit?: number | undefined;
@@ -14,7 +14,7 @@ export interface HistoryParams extends KeySelector {
 
 export interface HistoryResult {
   readonly header: Header;
-  /** The latest first, and those of one revision by key. */
+  /** Newest first, and in key order within a revision. */
   readonly events: readonly WireEvent[];
   readonly more: boolean;
   /** Keys that were deleted up to this revision may be missing. */
@@ -37,6 +37,6 @@ export interface RecallResult {
   readonly unknown: readonly WireKeyValue[];
   /** The value for `after` in the next request; absent in the last chunk. */
   readonly after?: WireBytes | undefined;
-  /** False if keys may be missing that were deleted since. */
+  /** False if keys that have since been deleted may be missing. */
   readonly complete: boolean;
 }

@@ -1,7 +1,10 @@
-/** Far above those of valid requests. Each bound keeps the time to parse a text short. */
+/** Limits that keep parsing fast. Valid requests stay far below them. */
 export const jsonBounds = { levelsMax: 1_000, valuesMax: 250_000, namesMax: 1_000 } as const;
 
-/** Returns why a JSON text takes too long to parse; undefined if it is within the bounds, valid or not. */
+/**
+ * Returns why the JSON would be too slow to parse, or undefined if it is within the limits. Doesn't
+ * check syntax.
+ */
 export function jsonRefusal(text: string): string | undefined {
   const { levelsMax, valuesMax, namesMax } = jsonBounds;
   if (text.length <= Math.min(levelsMax, valuesMax, namesMax)) return undefined;
@@ -17,7 +20,7 @@ export function jsonRefusal(text: string): string | undefined {
         at = closingQuote(text, at);
         break;
       case 0x3a: // :
-        // Most texts have fewer fields, so that their names need not be compared.
+        // Most inputs have fewer fields than this, so there is no need to compare their names.
         if (++fields <= namesMax) break;
         names.add(text.slice(name, at));
         if (names.size > namesMax) return `it has more than ${namesMax} distinct field names`;

@@ -1,9 +1,9 @@
 import type { LeaseId } from './model.ts';
 
-/** The JSON Schema for the keys with a prefix is the value of this key followed by the prefix. */
+/** A prefix's JSON Schema is stored under this key followed by the prefix. */
 export const schemaKeyStart = '.lockstep-schema/';
 
-/** The name of the key in a folder that tells which values of an imported file are text. */
+/** The name of a folder's shape key, which records which values of an imported file are strings. */
 export const shapeName = '.lockstep-document';
 
 /**
@@ -14,7 +14,10 @@ export function isQueueKeyOf(lease: LeaseId, last: string): boolean {
   return last.split('.', 1)[0] === leaseInHex(lease);
 }
 
-/** Returns undefined for entries without a kind. Their ids begin with hexadecimal digits, which no kind consists of. */
+/**
+ * Returns undefined for entries without a kind. Their ids start with hex digits, and no kind is all
+ * hex digits.
+ */
 export function kindInQueueKey(last: string): string | undefined {
   return /^[^.]*\.([a-z]*[g-z][a-z]*)-/.exec(last)?.[1];
 }

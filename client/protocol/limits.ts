@@ -17,7 +17,7 @@ export const limits = {
   txnOperationsMax: 128,
   /** All operations and compares of a transaction, with those of nested transactions. */
   txnAllOperationsMax: 2_048,
-  /** The writes of a transaction with `large`: 10,000 keys, and some that describe them. */
+  /** Writes per `large` transaction: 10,000 keys plus their metadata keys. */
   largeTxnWritesMax: 10_240,
   /** In seconds, as in etcd: about 285 years. */
   leaseTtlMax: 9_000_000_000,
@@ -32,10 +32,10 @@ export const limits = {
   passwordBytesMax: 72,
   schemasMax: 1_000,
   schemaBytesMax: 64 * 1024,
-  /** The keys with the prefix of a schema. A member reads them all for each write to one of them. */
+  /** Keys under a schema's prefix. A member reads them all whenever one is written. */
   schemaKeysMax: 10_000,
   schemaKeysBytesMax: 4 * 1024 * 1024,
-  /** CPU time and memory for one schema, at a member and in the command. */
+  /** CPU time and memory per schema, on a member and in the CLI. */
   schemaCheckMsMax: 2_000,
   schemaCompileMsMax: 20_000,
   schemaHeapMiBMax: 256,

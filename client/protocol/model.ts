@@ -182,7 +182,7 @@ export interface TxnParams {
   readonly compare?: readonly Compare[] | undefined;
   readonly success?: readonly TxnOperation[] | undefined;
   readonly failure?: readonly TxnOperation[] | undefined;
-  /** Only valid in the outermost transaction, as `once`. [W-65] */
+  /** Like `once`, only valid in the outermost transaction. [W-65] */
   readonly large?: boolean | undefined;
   readonly once?: Once | undefined;
 }

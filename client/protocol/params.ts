@@ -180,7 +180,7 @@ function isBase64(value: unknown): boolean {
   return isRecord(value) && typeof value.base64 === 'string' && Object.keys(value).length === 1;
 }
 
-/** Lowers numbers above 2^53 - 1 to that. */
+/** Clamps numbers to 2^53 - 1. */
 function isCount(params: Record<string, unknown>, name: string): boolean {
   const value = params[name];
   if (typeof value !== 'number' || !(value >= 0)) return false;

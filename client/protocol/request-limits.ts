@@ -12,7 +12,7 @@ export const requestLimits = {
   watchesPerConnectionMax: 10_000,
 } as const;
 
-/** What a put or a transaction may have, by the settings of a member or of a gateway's cluster. */
+/** The limits for a put or transaction, as configured on the member or on a gateway's cluster. */
 export interface LimitsResult {
   readonly header: Header;
   readonly requestBytesMax: number;

@@ -14,7 +14,7 @@ export interface TurnRule {
   readonly clearedBy?: string | undefined;
 }
 
-/** Turns `kv.put` into the request for a lock. Only over WebSocket. */
+/** Turns `kv.put` into a lock request. WebSocket only. */
 export interface TurnOption {
   readonly turn?: TurnRule | undefined;
 }
@@ -53,7 +53,7 @@ export interface CountQueueParams {
 }
 
 export interface QueueCount {
-  /** The number of entries without the field of `clearedBy`. */
+  /** The number of entries without the `clearedBy` field. */
   readonly blocking: number;
   /** The sum of the field `weight` of all entries. An entry without that field weighs 1. */
   readonly weight: number;
@@ -75,7 +75,7 @@ interface OlderKey {
   readonly lease: LeaseId;
 }
 
-/** The key must be encoded as the prefixes of the rule are. */
+/** The key must use the same encoding as the rule's prefixes. */
 export function relationTo(rule: TurnRule, { key, value, lease }: OlderKey): Relation {
   const start = key.lastIndexOf('/') + 1;
   if (lease === noLease || !rule.queues.includes(key.slice(0, start))) return 'unrelated';
@@ -93,13 +93,14 @@ export function shareOf(rule: TurnRule, kv: OlderKey): QueueCount {
   const weight = fieldIn(kv.value, 'weight');
   return {
     blocking: relation === 'blocks' ? 1 : 0,
-    // JSON has no infinite sum.
+    // Keep the sum finite, because JSON cannot represent Infinity.
     weight: typeof weight === 'number' ? Math.max(0, Math.min(weight, Number.MAX_SAFE_INTEGER)) : 1,
   };
 }
 
 function fieldIn(json: string, field: string): unknown {
-  // A member judges most keys without their values, and an exception takes microseconds.
+  // A member evaluates most keys without their values, and throwing an exception takes
+  // microseconds.
   if (json === '') return undefined;
   try {
     return JSON.parse(json)[field];

@@ -114,7 +114,10 @@ export interface HeartbeatParams {
   readonly hasLeader: boolean;
   /** Why the member cannot do its job, as in its status. Clients should look for another member [W-17]. */
   readonly unhealthy?: string | undefined;
-  /** Another id for the same cluster means that all members had lost their data: revisions started again. */
+  /**
+   * A different id for the same cluster means that all members lost their data and revisions
+   * started over.
+   */
   readonly historyId?: string | undefined;
   /** The clusters whose backup was restored into this one, the latest first. */
   readonly formerClusterIds?: readonly ClusterId[] | undefined;
@@ -124,8 +127,11 @@ export interface HeartbeatParams {
   readonly epochsUntil?: number | undefined;
   /** True while a gateway cannot tell whether the cluster was replaced. A client must not draw conclusions from the ids. */
   readonly mayBeReplaced?: boolean | undefined;
-  /** True if the member knows the parameter `turn` and the method `watch.turn`. Members of 1.0 do not. */
+  /**
+   * True if the member supports the `turn` parameter and the `watch.turn` method. 1.0 members do
+   * not.
+   */
   readonly offersTurns?: boolean | undefined;
-  /** Set if the member takes larger frames than `limits.frameBytesMax` [W-9]. */
+  /** Set if the member accepts frames larger than `limits.frameBytesMax` [W-9]. */
   readonly frameBytesMax?: number | undefined;
 }

@@ -1,4 +1,4 @@
-/** Inner names that the packages of Lockstep share. They may change with any version. */
+/** Internals shared between Lockstep's packages. They may change in any release. */
 export * from './base/index.ts';
 export * from './base/time-zones.ts';
 export * from './cache/follow.ts';

@@ -106,7 +106,7 @@ function fromEnv(t: TestContext, env: Record<string, string>, options?: ClientOp
   }
 }
 
-test('Client.fromEnv() reaches what the command reaches with the same variables', async (t) => {
+test("Client.fromEnv() connects like the CLI, given the same environment variables", async (t) => {
   const { apis, authority, certificate } = await openSecuredApis(t);
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-variables-'));
   t.after(() => rmSync(folder, { recursive: true }));
@@ -139,7 +139,7 @@ test('Client.fromEnv() reaches what the command reaches with the same variables'
   }
 });
 
-test('Client.fromEnv() prefers its options, and refuses incomplete variables at once', async (t) => {
+test("Client.fromEnv() prefers its options, and rejects incomplete environment variables immediately", async (t) => {
   const { address } = await startMember(t);
   await fromEnv(t, { LOCKSTEP_ENDPOINTS: 'no:such:address' }, { endpoints: address }).put('a', '1');
   for (const [env, message] of [

@@ -26,7 +26,7 @@ import type { FleetBoard } from './reboots/fleet-board.ts';
 import { maskedText } from './values/secrets.ts';
 import { ValueTypes } from './values/value-types.ts';
 
-/** Longer than in a program, for phones and busy browsers. */
+/** Longer than in a typical program, for phones and busy browsers. */
 const connectTimeoutMs = 6_000;
 const pollMs = 2_000;
 /** Redraw interval for views that show durations. */
@@ -125,7 +125,7 @@ export class Console {
     return this.connection.state === 'connected';
   }
 
-  /** The address of the connected member's page. It is not that of this page after it has moved to another member. */
+  /** The connected member's console URL. It differs from this page's after a failover. */
   get base(): string {
     const { endpoint } = this.connection;
     if (!this.isConnected || endpoint === undefined || isBelowPath) return pageBase;
@@ -157,7 +157,7 @@ export class Console {
     return this.#lostAt;
   }
 
-  /** The time of the members, by which versions are stamped. */
+  /** The time on the members' clock, which timestamps versions. */
   get now(): number {
     return this.cluster.clock.now ?? Date.now();
   }
@@ -224,7 +224,7 @@ export class Console {
       .finally(() => this.#attempts--);
   }
 
-  /** Continues the unsaved input of the console that the same user had before a new login. */
+  /** Restores the unsaved input that the same user had before logging in again. */
   resume({ open, creating, keys }: Console): void {
     if (creating === undefined && open?.draft === undefined) return;
     this.go(keys.address, 'replace');
@@ -270,7 +270,7 @@ export class Console {
     if (user !== undefined) this.#userChanged(user);
   }
 
-  /** Does nothing if there is unsaved input, except for a reminder. */
+  /** If there is unsaved input, only shows a reminder. */
   logOut(): void {
     if (this.isDirty) this.#remind();
     else this.#userChanged(undefined);
@@ -290,7 +290,7 @@ export class Console {
     if (fragment !== location.hash) history[`${how}State`](null, '', fragment);
   }
 
-  /** Shows the address to which the browser has gone, by a link, Back or Forward. */
+  /** Shows the address that the browser navigated to through a link, Back or Forward. */
   arrive(address: Address): void {
     this.go(address, 'replace');
   }

@@ -55,7 +55,10 @@ function userChanged(user: User | undefined): void {
 
 let isPrepared = false;
 
-/** A page that can move to another member loads its other parts after the first view, because only its own member has them. */
+/**
+ * A page that can fail over preloads its remaining modules after the first render, because only its
+ * original member serves them.
+ */
 function prepareToMove(): void {
   if (isPrepared || isBelowPath || console_.cluster.members.length < 2) return;
   isPrepared = true;
@@ -73,7 +76,7 @@ addEventListener('beforeunload', (event) => {
 addEventListener('pagehide', () => {
   if (console_.user !== undefined && !console_.currentUser.mustLogIn) handOver(console_.user);
 });
-// A page that the browser has kept for Back still has its login.
+// A page restored from the back/forward cache still has its credentials.
 addEventListener('pageshow', takeOver);
 document.addEventListener('keydown', (event) => handleKeys(event, console_));
 document.addEventListener('click', ({ target }) => {

@@ -1,10 +1,11 @@
 /**
- * Says why the code of the page did not load. This is no module: browsers send an Origin with the request for a module, and
- * the member refuses that of a proxy unless it is allowed.
+ * Explains why the page's code failed to load. This is a classic script, because browsers send an
+ * Origin header when requesting a module, and the member rejects a proxy's origin unless it is
+ * allowed.
  */
 
 async function reason(): Promise<string> {
-  // A POST has the Origin, too.
+  // A POST also sends the Origin header.
   const { status } = await fetch('console.js', { method: 'POST' });
   return status === 403
     ? `This member does not allow requests from the origin ${location.origin}. Start the members with --allow-origin ${location.origin}`

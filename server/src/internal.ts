@@ -1,4 +1,4 @@
-/** Inner names for the command, and for threads. They may change with any version. */
+/** Internal exports for the CLI and worker threads. They may change in any version. */
 export { checkJob, type SchemaJob } from './service/schemas/schema-job.ts';
 export { answerSchemaJobs, SchemaThread } from './service/schemas/schema-thread.ts';
 

@@ -242,7 +242,7 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
   };
 }
 
-/** Follows a member from its start until it has failed or was stopped. */
+/** Tracks a member from startup until it fails or shuts down. */
 class MemberProgress implements MemberEvents {
   /** Resolves with the reason when the member has failed and everything is closed. */
   readonly failure: Promise<Error>;
@@ -292,7 +292,7 @@ class MemberProgress implements MemberEvents {
       this.#leader
         .then(() => prepare(ending.signal))
         .then((warning) => warning && this.#log.process('configured', warning))
-        // Tools such as Testcontainers wait for this sentence of etcd.
+        // Tools such as Testcontainers wait for this etcd log message.
         .then(() => this.#log.process('ready', 'ready to serve client requests'))
         .catch((error: Error) => {
           if (!ending.signal.aborted) this.failed(error);

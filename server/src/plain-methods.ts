@@ -1,6 +1,7 @@
 /**
- * The methods that only copy fields between an API and the store. From the row of a method follow its JSON handler,
- * its handler in etcd's API, and the call that a gateway sends to an etcd. Its permissions are in `access-rules.ts`.
+ * Plain methods only copy fields between an API and the store. A method's JSON handler, etcd API
+ * handler and gateway call are all derived from its row in this table. Its permissions are in
+ * `access-rules.ts`.
  */
 import type { DescMessage, MessageShape } from '@bufbuild/protobuf';
 import type { ParamsOf, ResultOf } from '@lockstep/client/protocol';
@@ -86,10 +87,10 @@ type WithEtcd<Etcd> = {
   [Name in PlainMethod]: Rows[Name] extends { readonly etcd: Etcd } ? Name : never;
 }[PlainMethod];
 
-/** The methods that follow from their row also in etcd's API, and their names there. */
+/** The methods whose etcd mapping is also derived from their row, and their etcd names. */
 export type PlainInEtcd = WithEtcd<object>;
 export type PlainEtcdName = Rows[PlainInEtcd]['etcd']['method'];
-/** The methods that need a function of their own to become calls of etcd. */
+/** The methods that need a handwritten mapping to etcd calls. */
 export type ByHandInEtcd = Exclude<StoreMethod, PlainMethod> | WithEtcd<'by hand'>;
 
 /** A row without the types of its fields, which {@link Row} has checked. */
@@ -119,7 +120,7 @@ type Row<Name extends StoreMethod> = Part<'defaults', Pick<RequestOf<Name>, Defa
     readonly etcd?: EtcdCallOf<Name, keyof EtcdMethods> | 'by hand';
   };
 
-/** A row has a part exactly if the part has fields. */
+/** A part of a row is present if and only if it has fields. */
 type Part<Key extends string, Fields> = [keyof Fields] extends [never]
   ? { readonly [_ in Key]?: never }
   : { readonly [_ in Key]: Fields };

@@ -97,7 +97,10 @@ export interface PeerLink {
   send(frame: Uint8Array): void;
   /** Returns the number of bytes that are not yet passed to the operating system. */
   queuedBytes(): number;
-  /** Closes the link at once. Queued frames are lost, and the `closed` method of the handler is not called. */
+  /**
+   * Closes the link immediately. Queued frames are lost, and the handler's `closed` method is not
+   * called.
+   */
   close(): void;
 }
 
@@ -127,8 +130,8 @@ export interface TokenClaims {
   /** Milliseconds since 1970. */
   readonly expiresAtMs: number;
   /**
-   * Ties the token to one password, because a store that was set back or copied uses revisions again. JSON Web Tokens and the
-   * tokens of version 1.0 lack it.
+   * Ties the token to one password, because a rolled-back or copied store reuses revisions. Absent
+   * from JWTs and version 1.0 tokens.
    */
   readonly salt?: string | undefined;
 }

@@ -151,7 +151,7 @@ export interface Stamp {
 export interface ReadOptions {
   /** Read the local state of the member, without a quorum. */
   readonly serializable: boolean;
-  /** Wait until this revision is applied; 0 to read at once. */
+  /** Wait until this revision is applied; 0 to read immediately. */
   readonly minRevision: number;
 }
 
@@ -190,7 +190,7 @@ export interface MemberRequest {
 }
 
 export interface MemberAddressRequest extends MemberRequest {
-  /** The host:port of the new member, or the new one of the member. */
+  /** The new member's host:port, or an existing member's new one. */
   readonly peerAddress: string;
 }
 
@@ -339,8 +339,8 @@ export interface RunOptions {
   /** The user whose change the service has authorised. */
   readonly authInfo?: AuthInfo | undefined;
   /**
-   * The revision of the keys with which the service has checked their schemas. A write below a schema fails with
-   * `schema_check_old` without it, or if these keys have changed since.
+   * The revision at which the service validated the keys against their schemas. A write under a
+   * schema fails with `schema_check_old` if this is missing or the keys have changed since.
    */
   readonly checkedRevision?: number | undefined;
 }
@@ -366,8 +366,8 @@ export interface WatchStream {
   /** Permits the watch to deliver more batches. Returns false if the watch does not exist. */
   credit(watchId: number, credits: number): boolean;
   /**
-   * Calls `synced` with a revision up to which all watches of the stream have received all events, at once if they
-   * already have. Never calls back after `close`.
+   * Calls `synced` with a revision up to which all of the stream's watches have received all
+   * events, immediately if they already have. Never calls back after `close`.
    */
   whenSynced(synced: (revision: number) => void): void;
   /** Continues delivery when the sink is ready again. */
@@ -442,7 +442,7 @@ export interface Store {
    */
   snapshot(options: BackupOptions, format?: 'etcd'): Promise<SnapshotStream>;
   openWatchStream(sink: WatchSink): WatchStream;
-  /** Finds the standing of a queue entry in the applied state of this member. */
+  /** Finds an entry's queue position in this member's applied state. */
   standing(place: Place): Promise<Stamped<Standing>>;
   /** Resolves when the member has applied `revision`. */
   waitForRevision(revision: number): Promise<void>;
@@ -451,7 +451,10 @@ export interface Store {
   /** Returns the applied revision and the term. */
   stamp(): Stamp;
   status(): StoreStatus;
-  /** Returns the epochs of the status, but at no cost. The list stays the same object until it changes. */
+  /**
+   * Returns the same epochs as the status, but cheaply. The list stays the same object until it
+   * changes.
+   */
   epochs(): readonly Epoch[] | undefined;
   /** Returns metrics since the process started. */
   readings(): StoreReadings;

@@ -103,7 +103,7 @@ export function memberNames({ members }: CheckedOptions): readonly string[] {
   return [...names.slice(0, members)];
 }
 
-/** The domain .test never resolves (RFC 6761), so that a real connection by mistake fails. */
+/** The .test domain never resolves (RFC 6761), so an accidental real connection fails. */
 export function clientAddressOf(name: string): string {
   return `${name}.test:2379`;
 }

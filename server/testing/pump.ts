@@ -9,9 +9,9 @@ const innerEventsMax = 200;
 const eventsAtOnceMax = 100_000;
 
 /**
- * Runs the events of virtual time in the real event loop. Events that are already due run automatically; time
- * passes only in {@link advance}. After each event, all promises settle that can, so that the order of events
- * is the same on every machine.
+ * Runs virtual-time events on the real event loop. Events that are already due run automatically;
+ * time passes only in {@link advance}. Microtasks are flushed after each event, so the order of
+ * events is the same on every machine.
  */
 export class Pump {
   readonly #time: SimTime;

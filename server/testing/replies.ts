@@ -11,7 +11,7 @@ export interface Reply {
 
 export type ReplyFilter = (reply: Reply) => boolean;
 
-/** Finds the request of each reply on a connection. */
+/** Matches each reply on a connection to its request. */
 export class Replies {
   readonly #member: string;
   readonly #requests = new Map<string, { readonly method: MethodName; readonly params: unknown }>();

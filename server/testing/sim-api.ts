@@ -24,7 +24,7 @@ export interface SimApiOptions {
   readonly member: string;
   readonly api: JsonApi;
   readonly clock: SimClock;
-  /** Returns true if this reply and its connection must be lost. */
+  /** Returns true to drop this reply and break its connection. */
   readonly loses: ReplyFilter;
   readonly trace: (line: string) => void;
 }

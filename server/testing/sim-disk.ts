@@ -346,8 +346,8 @@ export class SimDisk implements Disk {
   #sync(name: string, inode: Inode, done: Done, blocks = false): void {
     this.counts.syncs++;
     const failure = this.#failureOf('sync', name);
-    // A sync makes the data durable that was written before its start. Until the sync completes, a crash may
-    // lose this data.
+    // A sync covers only the data written before it started. Until it completes, a crash may lose
+    // that data.
     const size = inode.current.length;
     const syncing = new Map(inode.dirty);
     const runs = dirtyRuns(inode);

@@ -35,7 +35,7 @@ export interface SimWorld {
   readonly wallMs: () => number;
   readonly loses: ReplyFilter;
   readonly trace: (line: string) => void;
-  /** Returns the service that answers the clients of a member, instead of that of the member. */
+  /** Wraps a member's service. Clients then talk to the wrapper. */
   readonly front?: Front | undefined;
   /** Called with each unexpected error in a member. */
   readonly internalError: (member: string, thrown: unknown) => void;
@@ -61,7 +61,7 @@ interface Process {
 export class SimMember {
   readonly name: string;
   readonly disk: SimDisk;
-  /** Of the clock that dates writes and terms, from the next start on. */
+  /** Skew of the clock used for write timestamps and terms. Takes effect at the next start. */
   clockErrorMs = 0;
   #config: MemberConfig;
   readonly #world: SimWorld;
@@ -243,7 +243,7 @@ export class SimMember {
     const { time, clients } = this.#world;
     handOver(stopping.member).then(() => {
       clients.close(this.address);
-      // Clients may not read their responses.
+      // Clients might never read their responses.
       time.after(stopMs, () => {
         if (epoch === this.#epoch) clients.unplug(this.address);
       });

@@ -127,8 +127,8 @@ export class SimClock implements Clock {
 
   /**
    * @param rate speed of this clock relative to virtual time.
-   * @param turnMs duration of a turn of the member's event loop.
-   * @param wallErrorMs error of its time of day.
+   * @param iterationMs duration of one iteration of the member's event loop.
+   * @param wallErrorMs skew of its wall clock.
    */
   constructor(time: SimTime, rate = 1, turnMs = 0, wallErrorMs = 0) {
     this.#time = time;
@@ -165,7 +165,10 @@ export class SimClock implements Clock {
     this.#time.afterInside(this.#turnMs, () => this.run(run));
   }
 
-  /** Runs a callback in the member's process: at once, after a pause, or never if the process has crashed. */
+  /**
+   * Runs a callback in the member's process: immediately, after a pause, or never if the process
+   * has crashed.
+   */
   run(callback: () => void): void {
     if (!this.#alive) return;
     if (this.#paused === undefined) callback();

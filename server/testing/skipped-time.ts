@@ -1,4 +1,4 @@
-/** For this project's own simulations of months. The package does not export it. */
+/** For this project's own simulations that span months. The package does not export it. */
 
 const skipped = new WeakMap<object, number>();
 

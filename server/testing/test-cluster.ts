@@ -350,7 +350,7 @@ export class TestCluster implements AsyncDisposable {
    */
   async close(): Promise<void> {
     if (this.#isClosed) return;
-    // Do not drain the clients, and do not wait for those that already do, because time no longer advances.
+    // Don't drain the clients or wait for those already draining, because time no longer advances.
     const open = [...this.#clients].filter(({ closing }) => !closing.aborted);
     const closed = open.map((client) => client.close({ drainMs: 0 }));
     this.#isClosed = true;

@@ -10,7 +10,7 @@ import type { Release } from './releases.ts';
 
 const commandFile = 'lockstep.mjs';
 
-/** Exports each library as a namespace, and runs the command if the file is started as a program. */
+/** Exports each library as a namespace, and runs the CLI if the file is started as a program. */
 const commandEntry = `
   import { realpathSync } from 'node:fs';
   import { fileURLToPath } from 'node:url';
@@ -47,7 +47,7 @@ const require = requireFrom(import.meta.url);`;
 const unused = /^(console|test|examples\/.*)$/;
 
 /**
- * Returns the file with the command and the libraries of a release. The first call on a machine builds the file.
+ * Returns the file with a release's CLI and libraries. The first call on a machine builds it.
  *
  * @throws {Error} if the history lacks the commit; see `noHistory`.
  */

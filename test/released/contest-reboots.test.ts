@@ -333,7 +333,7 @@ await withVersions(releasesSince('085b682'), (released) => {
   }
 
   for (const version of versions) {
-    test(`agents since 1.1 obey the limit and a stop that arises under a coordinator of the ${version.name} version`, async (t) => {
+    test(`agents since 1.1 obey the limit and a block that arises under a coordinator of the ${version.name} version`, async (t) => {
       const fleet = await startWithoutCoordinator(t);
       await fleet.run(fleet.operator.setFleet({ breakAfter: 1 }));
       stand(fleet, version);
@@ -346,7 +346,7 @@ await withVersions(releasesSince('085b682'), (released) => {
   }
 
   for (const version of released) {
-    test(`a canary's stop and the limit hold after a coordinator of the ${version.name} version has taken over`, async (t) => {
+    test(`a canary's block and the limit hold after a coordinator of the ${version.name} version has taken over`, async (t) => {
       const fleet = await startWithoutCoordinator(t);
       await fleet.group('web', { ...policy, canary: 'early' });
       // Coordinators before 1.4 yield to this version. Later ones have its priority, so they must queue behind it.
@@ -365,7 +365,7 @@ await withVersions(releasesSince('085b682'), (released) => {
       await fleet.pass(90_000);
       assert.equal(await coordinatorOf(fleet), present.name);
       resign();
-      // Only the stop holds the version back now.
+      // Only the block holds the version back now.
       first.turnRed(undefined);
       await fleet.group('web', { ...policy, canaryForMs: 1_000 });
       await fleet.pass(90_000);

@@ -24,7 +24,10 @@ const filesNamedMax = 5;
 /** More than twice the time of the longest test. */
 const idleMsMaxDefault = 300_000;
 
-/** After its last file a process should exit at once. A program that a failed test has left may prevent this. */
+/**
+ * A process should exit right after its last file, but a program left behind by a failed test may
+ * prevent that.
+ */
 const exitMsMaxDefault = 30_000;
 
 /** What a file has cost and written, beside its results. */

@@ -1,4 +1,4 @@
-/** A dead leader is replaced at once, and nothing that leaves it healthy costs it its office. */
+/** A dead leader is replaced immediately, and a healthy one never loses its leadership. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Random } from '../../server/src/core/base/random.ts';
@@ -11,7 +11,7 @@ const seeds = seedsToRun(
 );
 
 for (const voters of [3, 5]) {
-  test(`writes go on within a third of an election timeout after the process of the leader of ${voters} has ended`, () => {
+  test(`writes resume within a third of an election timeout after the leader of ${voters} exits`, () => {
     for (const seed of seeds) {
       const script = new ScriptedCluster(voters, { seed });
       const { cluster, leader, followers } = script;

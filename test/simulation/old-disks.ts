@@ -30,13 +30,15 @@ const yearMs = 365 * 86_400_000;
 const hashCheckMs = 3_600_000;
 
 /**
- * Sets back the disk of one member or of all, with clocks that may be years ahead or behind, and checks what clients and operators see afterwards:
+ * Rolls back the disk of one member or of all, with clocks that may be years ahead or behind, and
+ * checks what clients and operators see afterward:
  *
- * - Each member has the same state as the others, or has stopped and named the command that repairs it.
+ * - Each member has the same state as the others, or has stopped and named the command that repairs
+ *   it.
  * - All members answer linearizable reads alike.
- * - No write is lost that was acknowledged afterwards. No write is lost at all if no other member was away.
- * - A cache that has outlived it all has the keys of the store, and no session goes on whose key is lost.
- * - Clients begin anew only if writes were lost, and the times of writes never go back.
+ * - No write acknowledged afterward is lost. No write is lost at all if no other member was down.
+ * - A cache that ran throughout matches the store, and no session continues after its key is lost.
+ * - Clients start over only if writes were lost, and write timestamps never go backward.
  */
 export async function setBackDisk(seed: number): Promise<Readonly<Record<string, number>>> {
   const random = new Random(seed);

@@ -141,7 +141,10 @@ export class SimCluster {
     this.log(`${host.name} has a new, empty disk`);
   }
 
-  /** Called when the disk of a host was set back: the host has forgotten its later entries, terms and votes. */
+  /**
+   * Called when a host's disk was rolled back, so that it has forgotten its later entries, terms
+   * and votes.
+   */
   setBack(host: SimHost, hadIndex: number): void {
     host.hadIndex = hadIndex;
     this.#checks.forgetTerm(host);

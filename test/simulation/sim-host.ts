@@ -31,6 +31,6 @@ export interface SimHost {
   isStarting: boolean;
   /** The disk is lost or damaged, so the member must be replaced. */
   isLost: boolean;
-  /** The last index of the member before its disk was set back; 0 if it never was. */
+  /** The member's last index before its disk was rolled back; 0 if it never was. */
   hadIndex: number;
 }

@@ -146,7 +146,7 @@ describe('shrink', () => {
 });
 
 describe('a swarm', () => {
-  /** Seeds take a different number of event loop turns, so that they finish out of order. */
+  /** Seeds take different numbers of event loop iterations, so that they finish out of order. */
   function runnerOf(failing: readonly number[]): () => TaskRunner {
     return () => ({
       run: async ({ plan }): Promise<SimReport> => {

@@ -6,7 +6,7 @@ import { makeSlips } from './slips/operator.ts';
 /** Seed 115 wipes a founder after all founders were replaced. */
 const seeds = [115, ...Array.from({ length: 21 }, (_, at) => at + 1)];
 
-test('no slip of the operator makes a second store, and each member can join again', async () => {
+test("no operator mistake causes a split brain, and every member can rejoin", async () => {
   const reports: Record<string, number>[] = [];
   for (const seed of seedsToRun(seeds, 12)) {
     const replay = `replay with: npm run sim -- --world slips --seeds 1 --from ${seed}`;

@@ -1,4 +1,4 @@
-/** What a slip, a bug or a later version can make of a stored record. */
+/** The ways in which a mistake, a bug or a later version can damage a stored record. */
 import fc from 'fast-check';
 
 const junk = [

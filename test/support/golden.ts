@@ -36,7 +36,9 @@ export interface Block {
   readonly commands: readonly Command[];
 }
 
-/** A line of a script: a verb, words and options (`name=value`). Double quotes keep spaces together. */
+/**
+ * A script line: a command name, words and options (`name=value`). Double quotes preserve spaces.
+ */
 export class Command {
   readonly verb: string;
   readonly silent: boolean;

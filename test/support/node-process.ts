@@ -132,7 +132,7 @@ export class NodeProcess implements Clock {
     this.#next();
   }
 
-  /** Ends the process at once, like SIGKILL. Its connections are closed. */
+  /** Ends the process immediately, like SIGKILL, and closes its connections. */
   kill(): void {
     this.#thread?.kill();
     this.#state = 'killed';

@@ -206,7 +206,7 @@ export async function lockstep(
   return { code, stdout: program.stdout, stderr: program.stderr };
 }
 
-/** Omits variables that tests set, because the command would read them as configuration. */
+/** Omits environment variables that tests set, because the CLI would read them as configuration. */
 function environment(): NodeJS.ProcessEnv {
   const kept = Object.entries(process.env).filter(
     ([name]) => !name.startsWith('LOCKSTEP_') && !/^(NODE_OPTIONS|NODE_TEST_CONTEXT)$/.test(name),

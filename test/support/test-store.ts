@@ -150,7 +150,7 @@ export class TestStore extends MemberStore {
     this.#apply({ type: 'leaseExpire', marks: [{ id, renewals }] });
   }
 
-  /** Compacts all history, as the member does by itself after an hour. */
+  /** Compacts all history, as the member does automatically after an hour. */
   archive(): void {
     this.#apply({ type: 'archive', revision: this.revision, stepsMax: 1e6, bytesMax: 1e9 });
   }

@@ -55,7 +55,7 @@ lockstep user delete root`,
   ],
 });
 
-/** If the user root lacks the role root, grants it first, as etcdctl does. */
+/** Like etcdctl, first grants the root role to the root user if necessary. */
 async function enable(client: Client): Promise<void> {
   const { Auth, LockstepError } = await import('@lockstep/client');
   const auth = new Auth(client);
@@ -86,7 +86,7 @@ export async function changeRights(
   text: string,
 ): Promise<number> {
   return withAuth(context, async (auth) => {
-    // Read before the change, which may take a right from the caller.
+    // Read this first, because the change may revoke the caller's own permissions.
     const isEnabled = await isAuthEnabled(auth);
     await change(auth);
     const exitCode = await show(context, { text });

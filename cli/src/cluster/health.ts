@@ -30,11 +30,11 @@ interface Finding {
 
 interface Probe {
   readonly finding: Finding;
-  /** Who has answered. */
+  /** Identifies the member that responded. */
   readonly header: Ids | undefined;
 }
 
-/** @param path the words of the verb in its examples: it is also part of the group `endpoint`. */
+/** @param path the command's name in its examples, since it is also in the `endpoint` group. */
 export function healthVerb(path: string): Verb {
   return verb({
     usage: 'health',
@@ -123,7 +123,7 @@ async function aliveness({ timeoutMs }: Context): Promise<Answer> {
 }
 
 async function probe(context: Context, endpoint: string): Promise<Probe> {
-  // The time of the read must not include loading the client.
+  // Keep the client's load time out of the measured latency.
   await import('@lockstep/client');
   const start = performance.now();
   let reason = '';
@@ -139,7 +139,7 @@ async function probe(context: Context, endpoint: string): Promise<Probe> {
   return { finding: { endpoint, healthy: reason === '', tookMs, reason }, header };
 }
 
-/** Returns who has answered, and why that member is unhealthy; '' if it is healthy. */
+/** Returns the responding member's IDs, and why it is unhealthy ('' if it is healthy). */
 async function check(client: Client): Promise<[Ids | undefined, string]> {
   const { describeUnhealthy } = await import('@lockstep/client/internal/base');
   const status = await statusOf(client);
@@ -163,7 +163,7 @@ async function statusOf(client: Client): Promise<StatusResult | undefined> {
   try {
     return await new Maintenance(client).status();
   } catch (error) {
-    // An etcd behind a gateway may tell its status only to root.
+    // An etcd behind a gateway may report its status only to root.
     if (error instanceof DeniedError) return undefined;
     throw error;
   }

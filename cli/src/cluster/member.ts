@@ -171,7 +171,7 @@ lockstep member remove 127.0.0.1:4014`,
   ],
 });
 
-/** Keeps the file of `member init` true, from which the checks and the backups take their endpoints. */
+/** Updates the file from `member init`, where health checks and backups get their endpoints. */
 async function forget({ io }: Context, { peerAddress }: MemberInfo): Promise<string[]> {
   const { thisMachine } = await import('../set-up/machine.ts');
   const { forgetEndpoint } = await import('../set-up/admin-file.ts');

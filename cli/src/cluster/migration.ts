@@ -117,7 +117,8 @@ async function mayHaveOtherKeys(target: EtcdClientOptions, prefix: ByteString): 
   try {
     return await hasOtherKeys(target, prefix);
   } catch (error) {
-    // A refused login ends the migration too, which explains it. A user who may not read may still compact an etcd.
+    // Rejected credentials also fail the migration, which reports them. A user without read
+    // permission may still compact an etcd.
     return (
       !(error instanceof SideError) || error.message.endsWith(errorTable.permission_denied.text)
     );

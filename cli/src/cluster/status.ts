@@ -18,7 +18,7 @@ interface Row {
   readonly status: StatusResult;
 }
 
-/** @param path the words of the verb in its examples: it is also part of the group `endpoint`. */
+/** @param path the command's name in its examples, since it is also in the `endpoint` group. */
 export function statusVerb(path: string, place: Place = 'heading'): Verb {
   return verb({
     usage: 'status',

@@ -1,4 +1,4 @@
-/** What the verbs have in common that show differences and then write them. */
+/** Options shared by the commands that show a diff and then apply it. */
 
 import type { Range } from '@lockstep/editing';
 import { type OptionsOf, shellWord, UsageError } from '../shell/index.ts';

@@ -56,7 +56,7 @@ export function apply(
       });
       if (options.check === true) return exitCodes.different;
       if (options.dryRun === true) {
-        // A pipeline may show the differences with a user who only reads.
+        // A pipeline may preview the diff as a read-only user.
         if (
           !(await mayWrite(
             client,
@@ -149,7 +149,10 @@ function rangesOf({ comparison: { selectors } }: Plan): readonly Range[] {
   return ranges.length > 0 ? ranges : selectors;
 }
 
-/** Returns the folder around several ranges if the user may read it, so that the undo is one change too. */
+/**
+ * Returns the ranges' common folder if the user may read it, so that the undo is a single change
+ * too.
+ */
 async function rangesToUndo(client: Client, plan: Plan): Promise<readonly Range[]> {
   const ranges = rangesOf(plan);
   const starts = ranges.map((one) => ('key' in one ? one.key : one.prefix));

@@ -8,7 +8,7 @@ import { directoriesOf, nameFault } from '../files/file-names.ts';
 import { printable, printableText, textOf, UsageError } from '../shell/index.ts';
 
 export interface DirectoryOptions {
-  /** Include hidden files and backups of editors. */
+  /** Include hidden files and editor backups. */
   readonly hidden: boolean;
   /** Remove one line break at the end of each value. */
   readonly trimNewline: boolean;
@@ -84,8 +84,11 @@ export class Directory implements Target {
     );
   }
 
-  /** Returns why a key without a file must not be deleted: it cannot have a file here, or the file would be skipped.
-   * @param stored the keys of the store without the prefix, and their folders with a final "/". A key that had its place there has given way.
+  /**
+   * Returns why a key without a file must not be deleted: it cannot have a file here, or the file
+   * would be skipped.
+   * @param stored the store's keys without the prefix, and their folders with a trailing "/". A
+   * file/directory name conflict protects a key only if it also exists in the store.
    */
   keepReason(key: Uint8Array, stored: ReadonlySet<string>): string | undefined {
     const path = textOf(key)?.slice(this.#prefix.length);

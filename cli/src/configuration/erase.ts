@@ -88,7 +88,7 @@ async function knownKeyIn(
 async function refuseNeighbours(history: KeyHistory, prefix: string): Promise<void> {
   const folder = `${prefix}/`;
   if (prefix.endsWith('/') || (await knownKeyIn(history, { prefix: folder })) === undefined) return;
-  // "0" follows "/", and no text has the byte 0xff.
+  // "0" sorts right after "/", and UTF-8 never contains the byte 0xff.
   const before = { key: `${prefix}\0`, rangeEnd: folder };
   const after = { key: `${prefix}0`, rangeEnd: Buffer.from([...Buffer.from(prefix), 0xff]) };
   const neighbour = (await knownKeyIn(history, before)) ?? (await knownKeyIn(history, after));

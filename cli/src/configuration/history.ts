@@ -43,7 +43,7 @@ lockstep history app/ --prefix --limit 5`,
   },
 });
 
-/** Says what the list lacks. */
+/** Explains what is missing from the list. */
 function* notesOn(
   { events, more, completeRevision }: ChangesReply,
   key: string,

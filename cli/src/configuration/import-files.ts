@@ -21,7 +21,7 @@ import { changeBoth, isViolation, requireSchemas, schemaToSet } from './schema.t
 interface Source {
   readonly path: string;
   readonly prefix: string;
-  /** Whether keys are deleted that the source does not have. */
+  /** Whether to delete keys that are not in the source. */
   readonly deletes: boolean;
   /** The file of a schema that is set in the same transaction. */
   readonly schema: string | undefined;

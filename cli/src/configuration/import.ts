@@ -4,7 +4,7 @@ import { documentFormats, formatOf } from '@lockstep/editing/formats';
 import { printableText, UsageError, verb } from '../shell/index.ts';
 import { applyOptions, checkApplyOptions, guardHelp } from './apply-options.ts';
 
-/** A copy that the compiler checks, because the start does not load the client. */
+/** A type-checked copy, so that startup doesn't have to load the client. */
 const shapeName: typeof storedName = '.lockstep-document';
 
 export const importVerb = verb({

@@ -19,9 +19,9 @@ export function pastTime(given: string, flag: string, now: Date): Date {
 function timeOf(text: string, flag: string, now: Date): Date {
   if (/^\d+(?:\.\d+)?[a-z]+$/.test(text)) return new Date(now.getTime() - durationMs(text, flag));
   const date = /^\d{4}-\d\d-\d\d(?:[T ](\d\d:\d\d\S*))?$/.exec(text);
-  // JavaScript takes a date without a time for UTC.
+  // JavaScript parses a date without a time as UTC.
   if (date !== null) {
-    // It also takes November 31 for December 1.
+    // It also parses November 31 as December 1.
     const isDay = new Date(text.slice(0, 10)).getUTCDate() === Number(text.slice(8, 10));
     return new Date(isDay ? `${text.slice(0, 10)}T${date[1] ?? '00:00'}` : Number.NaN);
   }

@@ -86,7 +86,10 @@ async function withSchema(client: Client, given: string, moment: number | Date):
   return '';
 }
 
-/** `web` is the folder `web/` if that has keys, or had them at the moment. Otherwise it is the key `web`, or else the start of keys. */
+/**
+ * `web` means the folder `web/` if it has keys now or had them then. Otherwise it means the key
+ * `web`, or failing that, a key prefix.
+ */
 async function rangeOf(
   client: Client,
   given: string,
@@ -137,7 +140,7 @@ async function hadKeys(client: Client, range: Range, moment: number | Date): Pro
     for await (const { kvs, unknown } of new KeyHistory(client).at(range, moment))
       if (kvs.length + unknown.length > 0) return true;
   } catch {
-    // The comparison reads the same, and explains the error.
+    // The comparison repeats this read and reports the error.
   }
   return false;
 }

@@ -21,9 +21,9 @@ interface CheckOptions {
 }
 
 /**
- * Checks each step of a plan against the schemas. The members do the same, which is too late for a dry run, and for a typing
- * error in the second transaction.
- * @throws Error that names the keys that do not match.
+ * Validates each step of a plan against the schemas. Members do so too, but too late for a dry run
+ * or for a typo in the second transaction.
+ * @throws Error that names the invalid keys.
  */
 export async function checkSchemas(
   client: Client,
@@ -68,7 +68,7 @@ export async function checkSchemas(
   }
 }
 
-/** A user may have the right only for the schemas of some folders. */
+/** A user may have permission to read only some folders' schemas. */
 async function readSchemas(
   client: Client,
   { comparison }: Plan,
@@ -100,7 +100,7 @@ async function checkSchema(
 ): Promise<void> {
   const prefix = keyBytes.subarray(schemaKeyStart.length);
   const start = bytesFromArray(prefix);
-  // The shapes of the folders above tell which values are text.
+  // The shapes of the parent folders say which values are strings.
   const shapes = foldersAbove(start).map((folder) => folder + shapeName);
   const isRead = ({ key }: Change): boolean =>
     bytesFromArray(key).startsWith(start) || shapes.includes(bytesFromArray(key));

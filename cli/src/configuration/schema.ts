@@ -143,7 +143,7 @@ async function placeOf(given: string): Promise<{ prefix: string; key: string }> 
   return { prefix, key: schemaKeyStart + prefix };
 }
 
-/** Terminals act on control characters. In a string of JSON, their escapes mean the same. */
+/** Terminals interpret control characters. Escaping them doesn't change a JSON string's value. */
 function withEscapes(json: string): string {
   return json.replace(
     /(?![\t\r\n])[\p{Cc}\p{Bidi_Control}]/gu,

@@ -86,8 +86,8 @@ export function changedLines(before: Uint8Array, after: Uint8Array): ChangedLine
 }
 
 /**
- * Returns the items in which two long lists or objects differ, such as `- [3] "db-4"`. Returns undefined for other values, and if
- * only their spelling differs.
+ * Returns the items in which two long lists or objects differ, such as `- [3] "db-4"`. Returns
+ * undefined for other values, or if only the formatting differs.
  */
 export function changedItems(before: Uint8Array, after: Uint8Array): string[] | undefined {
   if (shortText(before) !== undefined && shortText(after) !== undefined) return undefined;

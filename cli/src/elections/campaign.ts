@@ -73,7 +73,7 @@ async function elected(
 /** Prints each leader until Ctrl-C. */
 export async function listen(context: Context, name: string): Promise<number> {
   return untilStopped(context, async (client, signal) => {
-    // Fails if no member answers within --timeout; `observe` would wait for ever.
+    // Fails if no member answers within --timeout; `observe` would wait forever.
     await new Maintenance(client).status(undefined, { signal });
     for await (const leader of new Election(client, name).observe({ signal })) {
       await show(context, leaderAnswer(name, leader));

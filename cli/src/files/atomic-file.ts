@@ -15,7 +15,7 @@ export interface FileAttributes {
   readonly mode: number | undefined;
 }
 
-/** Replaces a file in one step, beside other processes that write to its directory. */
+/** Replaces a file atomically, even if other processes write to its directory. */
 export async function replaceSharedFile(
   path: string,
   content: Uint8Array,
@@ -40,17 +40,17 @@ export async function replaceSharedFile(
   } catch (error) {
     const { code, syscall } = error as NodeJS.ErrnoException;
     if (code !== 'ENOENT' || syscall !== 'rename') throw error;
-    // A process that has started in another container took the file for a leftover.
+    // A process starting in another container mistook the file for a leftover.
     await replaceSharedFile(path, content, { before, mode });
   }
 }
 
 /**
- * Copies a POSIX access control list, if the system has the `cp` of GNU. Node has no call for it. The files are passed as
- * descriptors, so that nobody can put a link in their place.
+ * Copies a POSIX ACL with GNU `cp`, if available, because Node has no API for it. The files are
+ * passed as descriptors so that nobody can swap in a link.
  */
 async function keepAccessList(file: FileHandle, path: string, { mode }: Stats): Promise<void> {
-  // With such a list, the bits of the group are its mask, and no entry grants more than the mask.
+  // With an ACL, the group bits are its mask, and no entry grants more than the mask.
   if (process.platform !== 'linux' || (mode & 0o070) === 0) return;
   const { O_NOFOLLOW, O_NONBLOCK, O_RDONLY } = constants;
   const old = await open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK).catch(() => undefined);

@@ -1,12 +1,14 @@
-/** Tells keys that somebody has deleted from keys that the store has lost. */
+/** Distinguishes keys that were deleted from keys that the store has lost. */
 
-/** What a folder has, from least to most. Programs put leased keys again after a loss. */
+/**
+ * What a folder contains, from least to most. Programs rewrite their leased keys after a data loss.
+ */
 export const fillings = ['nothing', 'leased keys', 'settings'] as const;
 export type Filling = (typeof fillings)[number];
 
 /** The keys from which files are made. */
 export interface Source {
-  /** The id of the cluster, and that of its history as soon as the store has named it. */
+  /** The cluster ID, followed by the history ID once the store has reported it. */
   readonly history: readonly string[];
   /** The prefix and its defaults. */
   readonly folders: Readonly<Record<string, Filling>>;
@@ -16,7 +18,10 @@ export function isOtherHistory(before: Source, now: Source): boolean {
   return before.history.some((id, at) => id !== now.history[at]);
 }
 
-/** For a store that is not restored. One without ids of histories shows its loss by an empty folder. */
+/**
+ * For a store that hasn't been restored. Without history IDs, an emptied folder is the sign of data
+ * loss.
+ */
 export function hasLostData(
   before: { readonly source: Source | undefined; readonly wasEmptied: boolean },
   now: Source,
@@ -25,7 +30,9 @@ export function hasLostData(
   return was === undefined || is === undefined ? before.wasEmptied : was !== is;
 }
 
-/** Returns a folder that has less than before. An unknown folder counts as one that had keys. */
+/**
+ * Returns a folder whose content level has dropped. An unknown folder is assumed to have had keys.
+ */
 export function emptiedFolder(before: Source | undefined, now: Source): string | undefined {
   return Object.entries(now.folders).find(
     ([folder, filling]) =>

@@ -8,7 +8,7 @@ import { nameFault } from './file-names.ts';
 
 interface Content {
   readonly prefix: string;
-  /** The files that the command has written or found equal, relative to the directory. */
+  /** The files that `lockstep files` wrote or found up to date, relative to the directory. */
   readonly files: readonly string[];
   /** Whether files have changed since the last successful run of the command after "--". */
   readonly needsRun: boolean;
@@ -20,7 +20,7 @@ interface Content {
   readonly wasEmptied?: true | undefined;
 }
 
-/** A file that tells the next start which files belong to the command, and from which store they are. */
+/** A state file that tells the next run which files it owns and which store they came from. */
 export class FileRecord {
   readonly #path: string;
   #content: Content;
@@ -78,7 +78,7 @@ export class FileRecord {
     return this.#content.wasEmptied === true;
   }
 
-  /** Notes a successful run. If the disk is full, only a restart runs the command once more. */
+  /** Records a successful run. If the disk is full, the command is rerun only after a restart. */
   async ran(): Promise<void> {
     try {
       await this.change({ needsRun: false });

@@ -78,7 +78,7 @@ interface Job {
   /** Whether the files have types. */
   readonly withShapes: boolean;
   layout(own: Folder, defaults: Folder | undefined, present: Buffer): Layout;
-  /** Returns the names that are written now, and that a layout lacks. */
+  /** Returns the names that are currently on disk but missing from the layout. */
   lacking(layout: Layout, present: Buffer): readonly string[];
 }
 
@@ -86,11 +86,11 @@ interface Folder {
   readonly prefix: string;
   readonly filling: Filling;
   readonly values: readonly NamedValue[];
-  /** What the shapes of the folders above say about the keys. */
+  /** The shape inherited from parent folders. */
   readonly outer: Shape | undefined;
 }
 
-/** Keeps files equal to the keys with a prefix. */
+/** Keeps files in sync with the keys under a prefix. */
 export async function keepFiles(context: Context, request: FilesRequest): Promise<number> {
   const { path, document, mode, once, words, policy } = request;
   const prefix = folderPrefix(request.prefix);
@@ -100,7 +100,7 @@ export async function keepFiles(context: Context, request: FilesRequest): Promis
   const record = await FileRecord.read(directory, recordName, file === undefined ? prefix : '');
   const command = words === undefined ? undefined : new HookCommand(words, context.io);
   const destination = { directory, record, mode, deletesFiles: file === undefined };
-  // The formats need large libraries, which files of single keys do not.
+  // Document formats need large libraries, which aren't loaded for one file per key.
   const rendering = format === undefined ? undefined : await import('./single-file.ts');
   const defaults = request.defaults === undefined ? undefined : folderPrefix(request.defaults);
   const job: Job = {
@@ -133,7 +133,7 @@ export async function keepFiles(context: Context, request: FilesRequest): Promis
       command?.stop(signal);
     },
   );
-  // A start script must not go on without its files.
+  // A startup script must not continue without its files.
   return once && stoppedBy !== undefined ? signalCode(stoppedBy) : exitCode;
 }
 
@@ -159,7 +159,7 @@ async function filePlace(path: string): Promise<FilesPlace> {
   const real = await realpath(path).catch(() => resolve(path));
   const file = basename(real);
   const directory = dirname(real);
-  // Programs that read all `*.json` of a directory must not take the record. Version 1.2 named it so.
+  // The record's name in 1.2. It changed so that programs that read `*.json` don't pick it up.
   const earlier = `${reservedStart}${file}.json`;
   const recordName = existsSync(join(directory, earlier))
     ? earlier
@@ -266,7 +266,7 @@ function warningsOf(
   hidden: readonly string[],
   isFirst: boolean,
 ): string[] {
-  // With defaults, the files have content although one of the two prefixes is mistyped.
+  // With defaults, the files have content even if one of the two prefixes is mistyped.
   const results =
     folders.length > 1
       ? [', so only the defaults are written', ', so no defaults are applied']
@@ -303,7 +303,10 @@ function lostFolder(
   return isReplaced ? emptiedFolder(source, now) : undefined;
 }
 
-/** Returns the prefix if it is empty beside a filled file that it has not written, so that it may be lost or mistyped. */
+/**
+ * Returns the prefix if it is empty but the file has content from elsewhere, which suggests data
+ * loss or a typo.
+ */
 function doubtedFolder(
   { folders }: Source,
   { record, prefix }: Job,

@@ -10,7 +10,10 @@ import type { DocumentFormat } from '@lockstep/editing/formats';
 import { readDocument } from '@lockstep/editing/read';
 import { type FileOptions, renderedFile } from '@lockstep/editing/write';
 
-/** Returns one file for all values. A value that it cannot hold stays as in the present file. */
+/**
+ * Renders all values as one file. A value that the format can't represent stays as it is in the
+ * current file.
+ */
 export function singleFile(
   name: string,
   values: readonly NamedValue[],
@@ -32,12 +35,12 @@ export function singleFile(
   return { files: differsInQuotes ? new Map([[name, present]]) : files, problems };
 }
 
-/** Returns the names of the values that the present file has, and the next one lacks. */
+/** Returns the names that are in the current file but not in the next one. */
 export function lackingNames(present: Buffer, next: Buffer, format: DocumentFormat): string[] {
   const namesIn = (file: Buffer): string[] =>
     textsIn(documentIn(file, format), '').map(([name]) => name);
   const [before, after] = [namesIn(present), new Set(namesIn(next))];
-  // The names of a section follow its own.
+  // A section's entries come right after the section's name.
   return before.filter((name, at) => !after.has(name) && !before[at + 1]?.startsWith(`${name}/`));
 }
 

@@ -21,11 +21,11 @@ export interface Destination {
 
 type Files = ReadonlyMap<string, Uint8Array>;
 
-/** The store that has the files. */
+/** The store that the files come from. */
 export interface Origin {
   readonly revision: number;
   readonly source: Source;
-  /** The files whose keys the store has lost. They stay, as files do that never had a key. */
+  /** The files whose keys the store has lost. They are kept, like files that never had a key. */
   readonly lost: readonly string[];
 }
 
@@ -41,10 +41,10 @@ interface Place {
   readonly stats: Stats | undefined;
 }
 
-/** A link, directory or special file is at the place of a file. */
+/** A link, directory or special file occupies the file's path. */
 class OccupiedError extends Error {}
 
-/** Makes files equal to the given ones, and deletes others that were once among them. */
+/** Syncs the given files to disk, and deletes previously synced files that are no longer given. */
 export class WrittenFiles {
   readonly #destination: Destination;
   #root: string | undefined;
@@ -153,7 +153,7 @@ export class WrittenFiles {
     return { path: this.#at(name), stats: undefined };
   }
 
-  /** Returns the place of a file to delete; undefined if it is gone or no longer a file. */
+  /** Locates a file to delete; undefined if it is gone or no longer a file. */
   async #ownPlace(name: string): Promise<Place | undefined> {
     try {
       const place = await this.#place(name);
@@ -172,7 +172,7 @@ export class WrittenFiles {
     return true;
   }
 
-  /** Also deletes the directories that are empty then. */
+  /** Also deletes any directories that this leaves empty. */
   async #delete({ path }: Place): Promise<void> {
     await unlink(path);
     let directory = dirname(path);

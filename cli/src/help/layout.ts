@@ -13,7 +13,7 @@ export const helpLayout: HelpConfiguration = {
 
 type Row = readonly [term: string, description: string];
 
-/** Returns the help of `lockstep` or of a group of verbs. It begins with the verbs, not with the options. */
+/** Returns the help for `lockstep` or a command group, with the commands before the options. */
 function listOfVerbs(command: Command, help: Help): string {
   const sections =
     command.parent === null ? firstSections(command) : groupSections(help.visibleCommands(command));

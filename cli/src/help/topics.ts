@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { commandsTopic } from './verb-lists.ts';
 
-/** What `lockstep help NAME` prints, if NAME is not a verb. */
+/** What `lockstep help NAME` prints if NAME is not a command. */
 export const topics: Readonly<Record<string, (program: Command) => string>> = {
   commands: commandsTopic,
   'exit-codes': () => `Exit codes:

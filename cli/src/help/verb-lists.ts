@@ -1,20 +1,20 @@
-/** Selects and groups verbs for the help, for the topic "commands" and for errors. */
+/** Selects and groups commands for the help, the "commands" topic and error messages. */
 
 import type { Command } from 'commander';
 import { pathOf, placeOf } from '../shell/index.ts';
 
-/** Verbs by their headings, in the order of the help. */
+/** Commands by heading, in help order. */
 export type Sections = ReadonlyMap<string, readonly Command[]>;
 
 const firstHeading = 'Common commands:';
 const extrasHeading = 'Extras (supported, but no new features are planned):';
 
-/** Returns the few verbs of `lockstep --help`. */
+/** Returns the few commands that `lockstep --help` lists. */
 export function firstSections(program: Command): Sections {
   return sectionsBy(program.commands.filter(isFirst), headingOf);
 }
 
-/** Returns all verbs of a group such as `reboot`. */
+/** Returns all commands in a group such as `reboot`. */
 export function groupSections(verbs: readonly Command[]): Sections {
   return sectionsBy(inOrder(verbs), (verb) => {
     if (isFirst(verb)) return firstHeading;
@@ -22,7 +22,7 @@ export function groupSections(verbs: readonly Command[]): Sections {
   });
 }
 
-/** Returns every verb that runs something, such as `put` and `lease grant`. */
+/** Returns every leaf command, such as `put` and `lease grant`. */
 export function allSections(program: Command): Sections {
   const verbs = program.commands.flatMap(leavesOf);
   return sectionsBy(extrasLast(verbs), (verb) =>
@@ -43,7 +43,7 @@ export function commandsTopic(program: Command): string {
   ].join('\n');
 }
 
-/** Names the verbs below a command for an error message; of a long list, only the first ones. */
+/** Lists the subcommands for an error message, truncating a long list. */
 export function validCommands({ commands }: Command): string {
   const names = (verbs: readonly Command[]): string => verbs.map((one) => one.name()).join(', ');
   const first = commands.filter(isFirst);

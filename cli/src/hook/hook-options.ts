@@ -9,7 +9,7 @@ export const hookOptions = {
 type HookOptions = OptionsOf<typeof hookOptions>;
 
 export interface HookPolicy {
-  /** How long there must be no change before a run. */
+  /** The quiet period required before a run. */
   readonly settleMs: number;
   readonly retries: boolean;
 }

@@ -15,15 +15,15 @@ interface WaitingRun<Item> extends Run<Item> {
   readonly dueAt: number;
 }
 
-/** With steady changes, a run starts after this many times `settleMs`. */
+/** If changes keep arriving, a run starts after this multiple of `settleMs`. */
 const settleTimesMax = 10;
 const firstRetryMs = 250;
 const lastRetryMs = 60_000;
 const bytesMax = 8 * 1024 * 1024;
-/** Node's timers fire at once for a longer delay. */
+/** Node's timers fire immediately if the delay is longer than this. */
 const timerMsMax = 2 ** 31 - 1;
 
-/** Runs that are due now or later. A newer item of a key replaces the one that waits. */
+/** Pending runs. A newer item replaces the queued item with the same key. */
 export class RunQueue<Item> {
   readonly #policy: HookPolicy;
   readonly #onDropped: (item: Item) => void;
@@ -33,7 +33,7 @@ export class RunQueue<Item> {
   #wakeTaker = (): void => {};
   #wakeAdder = (): void => {};
 
-  /** @param onDropped called for a failed run that is given up because the queue is full. */
+  /** @param onDropped called when a failed run is dropped because the queue is full. */
   constructor(policy: HookPolicy, onDropped: (item: Item) => void = () => {}) {
     this.#policy = policy;
     this.#onDropped = onDropped;

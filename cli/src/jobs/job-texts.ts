@@ -34,7 +34,9 @@ export function listAnswer(jobs: readonly JobStatus[], prefix: string): Answer {
   };
 }
 
-/** Lists the jobs that need attention. Without any job, nothing shows that the work is done. */
+/**
+ * Lists the jobs that need attention. Finding no jobs is no evidence that the work is being done.
+ */
 export function checkAnswer(jobs: readonly JobStatus[], prefix: string): Answer {
   const troubled = jobs.filter((job) => jobProblems(job).length > 0);
   const lines = troubled.flatMap((job) => jobProblems(job).map((one) => problemLine(job, one)));

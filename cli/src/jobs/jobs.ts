@@ -10,7 +10,7 @@ import {
   withClient,
 } from '../shell/index.ts';
 
-// No group, because "run" alone is a prefix, as in version 1.0.
+// Not a command group, because "run" on its own is a prefix, as in 1.0.
 export const jobs = verb({
   usage: 'jobs [prefix] [name]',
   shownUsage: '[options] [prefix | run NAME | pause NAME | resume NAME | remove NAME]',
@@ -133,7 +133,10 @@ async function list(context: Context, prefix: string, check: boolean): Promise<A
   };
 }
 
-/** The user of a job may read its keys, but not all keys that begin with its name. Such a user gets this one job. */
+/**
+ * A job's user may read its keys, but not every key that starts with its name. Such a user sees
+ * only that job.
+ */
 async function readableJobs(client: Client, prefix: string): Promise<readonly JobStatus[]> {
   const { DeniedError } = await import('@lockstep/client');
   const { listJobs } = await import('@lockstep/election');

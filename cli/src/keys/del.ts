@@ -52,7 +52,7 @@ async function isConfirmed(io: Io, client: Client, selector: WatchSelector): Pro
     listed = await client.range(selector, { keysOnly: true, limit: shownKeysMax });
   } catch (error) {
     const { DeniedError } = await import('@lockstep/client');
-    // A user may have the right to write keys, but not to read them.
+    // A user may have permission to write keys, but not to read them.
     if (!(error instanceof DeniedError)) throw error;
     return isAffirmed(io, `Delete all keys ${what}?`);
   }

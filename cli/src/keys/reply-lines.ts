@@ -48,7 +48,10 @@ interface Omission {
   readonly kvs?: readonly KeyValue[];
 }
 
-/** Says so if a write has returned no pairs because they exceed the size of a response. */
+/**
+ * Returns a note if a write's key-value pairs were omitted because they exceed the response size
+ * limit.
+ */
 export function notesOfOmission(results: readonly Omission[]): string[] {
   const isOmitted = results.some(
     ({ prevKvsOmitted, more, kvs }) => prevKvsOmitted || (more && kvs?.length === 0),

@@ -24,7 +24,9 @@ export function selection(
   return rangeEnd === undefined ? { key } : { key, rangeEnd };
 }
 
-/** Says that a selector has found no key. Only on a terminal: as with etcdctl, scripts get no such output. */
+/**
+ * Reports that no key matched, but only on a terminal: as with etcdctl, scripts get no such output.
+ */
 export function notesOfNoKeys({ stdout, stderr }: Io, selector: WatchSelector): string[] {
   return stdout.isTTY && stderr.isTTY ? [nothingIn(selector)] : [];
 }

@@ -119,7 +119,7 @@ async function runWatch(
   }
   const { Maintenance } = await import('@lockstep/client');
   return untilStopped(context, async (client, signal) => {
-    // Fails if no member answers within --timeout; `watch` would wait for ever.
+    // Fails if no member answers within --timeout; `watch` would wait forever.
     await new Maintenance(client).status(undefined, { signal });
     await printEvents(context, client, { ...request, signal }, progressNotify);
     return exitCodes.ok;

@@ -20,7 +20,7 @@ export interface LockTarget {
   readonly kind: HeldKind;
   /** For messages: `the lock "nightly"`. */
   readonly title: string;
-  /** For the error if the command of a holder acquires the target again: why that would deadlock. */
+  /** Explains the deadlock if a holder's command tries to acquire the target again. */
   readonly deadlock: string;
   /** Limits how often the command is started. */
   readonly startLimit?: StartLimit | undefined;
@@ -67,7 +67,7 @@ async function holdFor(
     startLimit === undefined
       ? undefined
       : new FirstStart(client, request, startLimit, (line) => warn(context.io, line));
-  // A host that skips exits with 0, and its shell would run what follows `cd /opt &&`.
+  // A host that skips the run exits with 0, so its shell would run whatever follows `cd /opt &&`.
   const obstacle = firstStart && (await obstacleTo(command?.[0] ?? '', context.childEnv()));
   if (obstacle !== undefined) {
     warn(context.io, `the command could not be run: ${obstacle.text}`);
@@ -102,13 +102,13 @@ async function holdFor(
 }
 
 /**
- * Returns how long to wait for a store that does not answer at first. Without a limit that the user
- * has given, a command fails at once, because its endpoints may be wrong.
+ * Returns how long to wait for a store that is unreachable at first. Unless the user set a limit,
+ * the command fails immediately, because its endpoints may be wrong.
  */
 function patienceOf({ tries, waitTime }: AcquireRequest, limit: StartLimit | undefined): number {
   if (tries) return 0;
   if (limit === undefined) return waitTime.waitMs ?? 0;
-  // Later, the start on another host would be forgotten.
+  // Any later, the record of a start on another host could have expired.
   return Math.min(waitTime.waitMs ?? Number.POSITIVE_INFINITY, limit.ttl * 1_000);
 }
 

@@ -23,7 +23,7 @@ export interface StartLimit {
   readonly ttl: number;
 }
 
-/** The end of a record: the time of the start by the clock of its host. Version 1.0 writes only the identity. */
+/** A record ends with the start time by its host's clock. Version 1.0 writes only the identity. */
 const timeInRecord = / at (\d{4}-\d\d-\d\dT[\d:.]+Z)$/;
 
 /** The history must not delay the command for long. */
@@ -32,8 +32,9 @@ const historyMsMax = 5_000;
 const resultMsMax = 20_000;
 
 /**
- * Limits a command to one start within a time, across all hosts. A start is recorded in a key. The key has a lease of that TTL,
- * so the time is measured by the store. The lease is neither renewed nor revoked when the command exits.
+ * Limits a command to one start per period across all hosts. Each start is recorded in a key whose
+ * lease has the period as its TTL, so the store measures the time. The lease is neither renewed nor
+ * revoked when the command exits.
  */
 export class FirstStart {
   readonly #client: Client;
@@ -105,7 +106,7 @@ export class FirstStart {
     const runs = await this.#runs();
     const since = this.#beganAt - this.#withinMs;
     const wasStarted = await runs.hasStartedSince(since, call).catch((error: unknown) => {
-      // A role may permit only the key of the start.
+      // A role may grant access to the start key only.
       if (error instanceof DeniedError) return false;
       throw error;
     });
@@ -114,7 +115,7 @@ export class FirstStart {
 
   /** Records the start of the command under the lock. @throws AlreadyStarted; LockLostError; any error of a write. */
   async record(lock: Lock): Promise<void> {
-    // An outage may last for as long as the lock does.
+    // Ride out an outage for as long as the lock is held.
     const patient = (): CallOptions => ({ timeoutMs: Math.max(1, lock.remainingMs()) });
     const earlier = await this.#client.get(this.#key, patient());
     if (!this.#isOver(earlier)) throw this.#startedBy(earlier);
@@ -159,7 +160,7 @@ export class FirstStart {
     return new CommandRuns(this.#client, this.#name, this.#withinMs);
   }
 
-  /** Records that the command is not run, if the run of an earlier time is the reason. */
+  /** Records a missed run, if an earlier period's run is what prevented it. */
   missed(): Promise<void> {
     return this.#note('missed run', historyMsMax, (runs, call) => runs.miss(call));
   }

@@ -6,13 +6,13 @@ import type { Io } from '../shell/index.ts';
 const closingMs = 1_000;
 
 /**
- * Handles SIGHUP, except that of a closed terminal which no standard stream uses. This stands in
- * for `nohup`, whose setting Node resets. @returns a function that removes the handler.
+ * Handles SIGHUP, unless it comes from a closed terminal that no standard stream uses. This
+ * emulates `nohup`, whose setting Node resets. @returns a function that removes the handler.
  */
 export function onHangUp(io: Io, run: () => void): () => void {
   let hadUnusedTerminal = ![0, 1, 2].some((fd) => isatty(fd)) && hasTerminal();
   if (!hadUnusedTerminal) return io.onStop(run, ['SIGHUP']);
-  // A terminal can also go without a signal. Later signals ask for a reload.
+  // A terminal can also close without a signal. Any later SIGHUP is then a reload request.
   const looking = setInterval(() => {
     if (hasTerminal()) return;
     clearInterval(looking);

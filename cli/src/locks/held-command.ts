@@ -24,7 +24,7 @@ export interface CommandEnd {
 
 type CommandProcess = Pick<ListedProcess, 'pid' | 'group' | 'ignoresCtrlC'>;
 
-/** More than a service takes with the defaults of `closeOnSignals`. */
+/** Longer than a graceful shutdown takes with the `closeOnSignals` defaults. */
 const finishMs = 30_000;
 
 /**
@@ -36,7 +36,7 @@ export class HeldCommand {
   readonly ended: Promise<CommandEnd>;
   readonly #group: ProcessGroup;
   readonly #warn: (line: string) => void;
-  /** `SIGINT` and `SIGTERM`: the group has got this signal. `stopping`: the lock is lost. */
+  /** `SIGINT` and `SIGTERM`: the group has received this signal. `stopping`: the lock is lost. */
   #state: 'running' | 'SIGINT' | 'SIGTERM' | 'stopping' | 'ended' = 'running';
 
   constructor(words: readonly string[], env: NodeJS.ProcessEnv, warn: (line: string) => void) {
@@ -80,9 +80,9 @@ export class HeldCommand {
     await this.ended;
   }
 
-  /** A shell or npm exits at once, while the service behind it still works. */
+  /** A shell or npm exits immediately, while the service that it started is still working. */
   async #letOthersFinish(): Promise<void> {
-    // A second signal ends many programs in the middle of their clean-up.
+    // A second signal kills many programs in the middle of their cleanup.
     const wasAsked = ({ group, ignoresCtrlC }: CommandProcess): boolean =>
       group === this.pid &&
       (this.#state === 'SIGTERM' || (this.#state === 'SIGINT' && !ignoresCtrlC));
@@ -93,7 +93,9 @@ export class HeldCommand {
     await Promise.all([this.#group.terminate(0), this.#kill()]);
   }
 
-  /** Sends SIGTERM to the processes that were not asked. Returns whether all have ended in time. */
+  /**
+   * Sends SIGTERM to the processes not yet signaled. Returns whether all of them exited in time.
+   */
   #askToEnd(wasAsked: (one: CommandProcess) => boolean, withinMs: number): Promise<boolean> {
     let isFirstLook = true;
     return untilGone(async () => {
@@ -115,7 +117,7 @@ export class HeldCommand {
     }, killedMsMax);
   }
 
-  /** On a system that lists no processes, the whole group stands for one. */
+  /** Where processes can't be listed, the whole group is treated as one process. */
   async #processes(): Promise<readonly CommandProcess[]> {
     const { pid } = this;
     if (pid === undefined) return [];

@@ -169,7 +169,7 @@ async function runUnder(
       return exitCodes.lockLost;
     }
     const running = new HeldCommand(command, env, (line) => warn(io, line));
-    // A guardian that has just been killed is replaced, and gets these orders then.
+    // If the guardian was just killed, its replacement receives these instructions.
     const { pid } = running;
     if (pid !== undefined) guardian.setWork({ kind: 'command', variable, pid }).catch(() => {});
     wrapper.handle = (signal) => running.signal(signal);

@@ -102,7 +102,7 @@ lockstep lock nightly`,
 
 export const lockVerbs = [lock, unlock, semaphore, inspect];
 
-/** A job under cron must outlast a restart of the store, and no process waits for its lock soon. */
+/** A cron job must survive a store restart, and no process needs its lock soon. */
 function ttlFor(limit: StartLimit | undefined): number {
   return limit === undefined ? ttlDefault : Math.min(Math.max(limit.ttl, 30), 300);
 }

@@ -1,22 +1,22 @@
-/** Finds out without starting a command whether this host could start it. */
+/** Checks whether this host could start a command, without starting it. */
 import { access, constants, open, stat } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 import type { Io } from '../shell/io.ts';
 
-/** Where Node looks without the variable. */
+/** Where Node searches if PATH is unset. */
 const pathDefault = '/usr/bin:/bin';
-/** Linux reads no more of the first line of a script. */
+/** Linux reads only this much of a shebang line. */
 const firstLineBytesMax = 256;
 
 export interface Obstacle {
-  /** As a shell tells them apart. */
+  /** The same distinction that a shell makes. */
   readonly kind: 'notFound' | 'notRunnable';
   readonly text: string;
 }
 
-/** Returns why a program cannot be started, or undefined if nothing shows that. */
+/** Returns why a program cannot be started, or undefined if no problem is found. */
 export async function obstacleTo(program: string, env: Io['env']): Promise<Obstacle | undefined> {
-  // Some systems have a program of this name, which changes nothing.
+  // Some systems have a `cd` executable, which has no effect.
   if (program === 'cd') {
     const text = `"cd" is a shell builtin; wrap the whole command line in sh -c '...'`;
     return { kind: 'notFound', text };

@@ -5,8 +5,8 @@ import { type Io, warn } from '../shell/index.ts';
 const retryMs = 500;
 
 /**
- * Repeats a wait whose lease has expired, also while no member answers, or a permission is
- * missing for a moment. A first attempt without an answer fails, see `StoreWait`.
+ * Rejoins the queue after the lease expires, retrying through outages and briefly missing
+ * permissions. An unanswered first attempt fails; see `StoreWait`.
  */
 export async function stayInQueue<Result>(
   io: Io,

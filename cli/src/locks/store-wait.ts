@@ -9,12 +9,12 @@ const connectMsMin = 1_000;
 interface StoreWaitLimits {
   /** --wait. Undefined if it is not given. */
   readonly waitMs: number | undefined;
-  /** How long to repeat a request. */
+  /** How long to keep retrying a request. */
   readonly patienceMs: number;
   readonly signal: AbortSignal;
 }
 
-/** Repeats the first requests of a command while no member answers. The time begins at once. */
+/** Retries a command's first requests while no member answers. The clock starts on construction. */
 export class StoreWait {
   readonly #context: Context;
   readonly #client: Client;

@@ -86,7 +86,7 @@ async function holdersOf(client: Client, name: string): Promise<readonly LockHol
     inspectSemaphore(client, name).then(
       (state) => state.holders,
       (error: unknown) => {
-        // The key of the limit may also be a setting of another program.
+        // The limit key may also be another program's setting.
         if (error instanceof NoLimitError || error instanceof InvalidError) return [];
         throw error;
       },
@@ -100,7 +100,7 @@ async function leadersNamed(client: Client, name: string): Promise<string[]> {
   const { inspectElection } = await import('@lockstep/election');
   const { claimHolderOf, claimText } = await import('@lockstep/election/internal');
   const advice = '"unlock" only releases locks, so restart that process if it is stuck';
-  // The user of a lock may lack the right to read these keys.
+  // A lock's user may lack permission to read these keys.
   const blockedBy = await claimHolderOf(client, name, {}).catch(() => undefined);
   if (blockedBy !== undefined)
     return [

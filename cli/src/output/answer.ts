@@ -2,7 +2,10 @@ import type { Context } from '../shell/context.ts';
 import { exitCodes } from '../shell/failure.ts';
 import { type Io, print, warn } from '../shell/io.ts';
 
-/** What a verb prints, in each format of `--output`. A function is called only for its own format. */
+/**
+ * What a command prints in each `--output` format. A function is called only if its format is
+ * selected.
+ */
 export interface Answer {
   /** Without it and without `jsonLines`, `--output json` prints the text. */
   readonly json?: Lazy<object>;
@@ -11,9 +14,9 @@ export interface Answer {
   readonly text: Lazy<Text>;
   /** Returns a table, or tables and lines. Without it, `--output table` prints the text. */
   readonly table?: () => Table | (Table | string)[];
-  /** Follow the text on standard error. JSON and tables do without them. */
+  /** Printed to stderr after the text. Omitted for JSON and tables. */
   readonly notes?: readonly string[];
-  /** Follow on standard error in every format. */
+  /** Printed to stderr afterward, in every format. */
   readonly warnings?: readonly string[];
   readonly exitCode?: number;
 }

@@ -4,8 +4,9 @@ export const frameColumns = 3;
 const cellColumnsMin = 10;
 
 /**
- * Returns column widths, including padding, for a terminal with `room` columns. The widest columns are truncated first.
- * Returns undefined if nothing has to be truncated, and 'vertical' if a column would be too narrow.
+ * Returns column widths, including padding, that fit `terminalWidth`. The widest columns are
+ * truncated first. Returns undefined if nothing has to be truncated, and 'vertical' if a column
+ * would be too narrow.
  */
 export function cellWidths(
   rows: readonly (readonly string[])[],

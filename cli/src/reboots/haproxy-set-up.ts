@@ -1,7 +1,7 @@
-/** What `init`, `join` and `groups set` say about the set-up of HAProxy. */
+/** The HAProxy setup advice that `init`, `join` and `groups set` print. */
 import { printableText } from '../shell/index.ts';
 
-/** Returns the lines that HAProxy needs, for the first of these statistics pages. */
+/** Returns the HAProxy configuration lines for the first of these stats pages. */
 export function haproxyLines(agentPort: number, [page]: readonly string[] = []): string[] {
   const {
     host = 'ADDRESS:8404',
@@ -28,7 +28,7 @@ function partsOf(page: string): Partial<URL> {
   return { host, pathname, search, username };
 }
 
-/** Tries each statistics page from this host. */
+/** Tests each stats page from this host. */
 export async function pageWarnings(pages: readonly string[] = []): Promise<string[]> {
   if (pages.length === 0) return [];
   const { readPage } = await import('@lockstep/reboot-coordinator/internal/node');

@@ -9,7 +9,7 @@ export function withOperator<Result>(
   return withClient(context, async (client) => use(await operatorOf(client), client));
 }
 
-/** Returns an operator whose orders have the name of this user in the history. */
+/** Returns an operator whose requests appear under this user's name in the history. */
 export async function operatorOf(client: Client): Promise<Operator> {
   const { Operator } = await import('@lockstep/reboot-coordinator');
   return new Operator(client, { by: ourName() });

@@ -1,9 +1,11 @@
-/** Reads the values of options that several verbs have. */
+/** Parses option values that several commands share. */
 
 import { InvalidArgumentError } from 'commander';
 import { durationMs, UsageError } from '../shell/index.ts';
 
-/** Otherwise the last value would win, and the caller would take the others for done. */
+/**
+ * Otherwise the last value would win, and the caller would assume that the others were applied too.
+ */
 export function once(value: string, before: string | undefined): string {
   if (before === undefined || before === value) return value;
   throw new InvalidArgumentError(
@@ -14,7 +16,7 @@ export function once(value: string, before: string | undefined): string {
 /** Parses `--for`. */
 export function lengthOf(length: string | undefined): { readonly forMs?: number } {
   if (length === undefined) return {};
-  // An order for 14 s would be a mistake for 14 days.
+  // Require a unit: a bare 14 would mean 14 seconds, where 14 days was probably intended.
   if (/^[\d.]+$/.test(length)) {
     throw new UsageError(`--for is ${length}; add a unit, such as ${length}h or ${length}d`);
   }

@@ -86,7 +86,7 @@ lockstep reboot resume --all --reason 'the image is fixed'`,
         order: 'resume',
         send: async (operator, scope, reason) => {
           if (scope !== 'fleet' && !('group' in scope)) return operator.resume(scope, reason);
-          // The user may have no right to read the hosts.
+          // The user may lack permission to read the hosts.
           const status = () => operator.status().catch(() => undefined);
           const before = scope === 'fleet' ? await status() : undefined;
           await operator.resume(scope, reason);
@@ -217,7 +217,10 @@ lockstep reboot decommission web-1 --reason 'scaled down'`,
 
 const hostsShownMax = 10;
 
-/** Names the hosts that the pause of a version does not stop, because they do not tell their next version. */
+/**
+ * Lists the hosts that pausing a version doesn't affect, because they don't report their next
+ * version.
+ */
 async function warnOfUnstoppedHosts({ io }: Context, operator: Operator): Promise<void> {
   const { hosts } = await operator.status();
   const names = hosts
@@ -238,7 +241,7 @@ async function warnOfUnstoppedHosts({ io }: Context, operator: Operator): Promis
 interface TargetOrder {
   readonly order: string;
   readonly send: (operator: Operator, scope: Scope, reason: string) => Promise<void>;
-  /** Called after the order with the hosts of `--label`, as they were before. */
+  /** Called after the request with the hosts that match `--label`, in their previous state. */
   readonly onLabelled?: (hosts: readonly HostStatus[]) => void;
   readonly done: string;
 }

@@ -1,11 +1,14 @@
-/** Tells what a resume has ended or left that the operator may not have had in mind. */
+/** Warns about what a resume lifted or left in place that the operator may not expect. */
 import type { FleetStatus, GroupStatus, HostStatus } from '@lockstep/reboot-coordinator';
 import { orderText } from '@lockstep/reboot-coordinator/internal/description';
 import { type Io, printableText, warn } from '../shell/index.ts';
 
 type Wide = 'fleet' | { readonly group: string };
 
-/** Names the pauses and stops that stay, and with a status from `before`, the breakers that a resume has closed. */
+/**
+ * Lists the pauses, blocks and halts that remain and, given `before`, the halted rollouts that were
+ * resumed.
+ */
 export function warnOfHolds(
   io: Io,
   scope: Wide,

@@ -1,21 +1,24 @@
 import { setFlagsFromString } from 'node:v8';
 
 /**
- * By the major version of V8, the flag that sets how much a function must run before it is optimised, with a quarter of
- * its default. V8 prints an error for a flag that it does not know. Node 24 has a faster compiler for such code, and
- * gains nothing.
+ * For each V8 major version, the flag that sets how much a function must run before it is
+ * optimized, at a quarter of its default. V8 prints an error for unknown flags. Node 24 has a
+ * faster compiler for such code, and gains nothing.
  */
 const flags: Readonly<Record<string, string>> = {
   11: '--interrupt-budget=16000',
   12: '--invocation-count-for-turbofan=750',
 };
 
-/** After a start, all clients connect at once, and the compiler would take CPU time from their first requests. */
+/**
+ * All clients connect right after startup, and the compiler would take CPU time from their first
+ * requests.
+ */
 const delayMs = 2_000;
 
 /**
- * Lets V8 optimise the code for requests after some hundred requests instead of some thousand, which take a quiet
- * cluster hours. Call it when the server is ready.
+ * Makes V8 optimize request handling after hundreds of requests instead of thousands, which can
+ * take hours on a quiet cluster. Call it once the server is ready.
  */
 export function optimiseEarly(): void {
   const flag = flags[Number.parseInt(process.versions.v8, 10)];

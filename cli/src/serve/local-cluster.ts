@@ -170,7 +170,7 @@ interface Child {
 
 const stopMsMax = 20_000;
 
-/** Starts this command with other arguments. */
+/** Starts the CLI in a child process with other arguments. */
 function startChild(
   args: readonly string[],
   { line }: { readonly line: (line: string) => void },

@@ -8,8 +8,8 @@ import { isMarked } from '../set-up/settings-file.ts';
 import { type Io, warn } from '../shell/index.ts';
 
 /**
- * Returns undefined unless `init` or `join` wrote this configuration file. The file's first line tells, because 1.3
- * wrote that line too and would reject a new setting.
+ * Returns undefined unless `init` or `join` wrote this configuration file. The first line is the
+ * marker, because 1.3 wrote it too and would reject a new setting.
  */
 export async function managedHostOf(
   io: Io,

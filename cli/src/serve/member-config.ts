@@ -96,7 +96,10 @@ function fileOf(
   return ETCD_CONFIG_FILE ? ['ETCD_CONFIG_FILE', ETCD_CONFIG_FILE] : [];
 }
 
-/** Returns the password in the variable of common container images of etcd, or in the file that it names. */
+/**
+ * Returns the password from the environment variable that common etcd images use, or from the file
+ * that it names.
+ */
 async function rootPasswordOf({
   ETCD_ROOT_PASSWORD: password,
   ETCD_ROOT_PASSWORD_FILE: file,

@@ -90,7 +90,8 @@ async function runUntilStopped<Server extends Running>(
       const leader = Promise.race([server.ready, pause(leaderMsMax, undefined, { ref: false })]);
       void leader.then(() => {
         systemd.ready();
-        // After the log of the start, so that it stays in view. Programs read the log from the same output.
+        // Printed after the startup log so that it stays in view. Programs read the log from the
+        // same stream.
         if (io.stdout.isTTY && !stopping.signal.aborted) io.stdout.write(greetingOf(server));
       });
       const reason = await Promise.race([stopped, server.failed]);
@@ -161,7 +162,7 @@ ${firstSteps(clientTls, clientAddress, env)}`;
 
 function firstSteps(tls: ClientTls, clientAddress: string, env: Io['env']): string {
   const command = ownCommand(env);
-  // Browsers refuse the address of all interfaces.
+  // Browsers reject the wildcard address.
   const address = clientAddress.replace(/^(0\.0\.0\.0|\[::\]):/, '127.0.0.1:');
   const url = `${tls === undefined ? 'http' : 'https'}://${address}`;
   const endpoint = tls === undefined ? address : url;

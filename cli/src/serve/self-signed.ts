@@ -24,7 +24,7 @@ export async function createSelfSigned(
   for (const { port, certFile, keyFile, years } of certificates) {
     if (await isUsable(certFile, keyFile)) continue;
     const validTo = new Date(Date.now() + years * 365 * dayMs);
-    // The key of the authority is not kept, so it signs nothing else.
+    // The CA key is discarded, so it can't sign anything else.
     const authority = createAuthority(`lockstep ${config.name} ${port}`, validTo);
     const { cert, key } = issue(authority, {
       commonName: `lockstep ${port}`,

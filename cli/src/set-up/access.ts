@@ -9,10 +9,13 @@ export interface Access {
   readonly login?: { readonly name: string; readonly password: string } | undefined;
 }
 
-/** Many hosts may join at once, and a member checks their passwords slowly on purpose. */
+/** Many hosts may join concurrently, and password checks are deliberately slow. */
 const loginMsMax = 20_000;
 
-/** Returns a context that connects with this access. It keeps a client certificate, which no access has. */
+/**
+ * Returns a context that connects with these settings. It keeps the client certificate, which they
+ * never include.
+ */
 export function contextOf(context: Context, { endpoints, ca, login }: Access): Context {
   const tls = (): ReturnType<Context['tls']> => {
     const { cert, key } = context.tls() ?? {};

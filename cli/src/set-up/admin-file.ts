@@ -1,4 +1,4 @@
-/** The secrets of the first host: the file of variables with which root logs in, and the CA. */
+/** The first host's secrets: the environment file with root's credentials, and the CA. */
 import { type Authority, readAuthority } from '../certificates/certificate.ts';
 import type { Access } from './access.ts';
 import { Changes, type PlannedFile, readIfAny, secretMode } from './changes.ts';
@@ -17,7 +17,10 @@ export async function adminAccess(paths: Paths): Promise<Access | undefined> {
   return { endpoints, ca: await readIfAny(LOCKSTEP_CACERT), login: { name, password } };
 }
 
-/** Returns the file with these endpoints. With all members in it, commands work without the host's own. */
+/**
+ * Returns the file with these endpoints. Listing every member keeps commands working while the
+ * local one is down.
+ */
 export async function adminFile(paths: Paths, endpoints: readonly string[]): Promise<PlannedFile> {
   const list = [...new Set(endpoints)].join();
   const line = `export ${assignment('LOCKSTEP_ENDPOINTS', list)}`;
@@ -30,7 +33,10 @@ export async function adminFile(paths: Paths, endpoints: readonly string[]): Pro
   };
 }
 
-/** Takes a removed member out of the file. One that has never started has only a peer address. Returns false if the file lacks it. */
+/**
+ * Drops a removed member from the file. One that never started has only a peer address. Returns
+ * false if it isn't listed.
+ */
 export async function forgetEndpoint(machine: Machine, peerAddress: string): Promise<boolean> {
   const { endpoints = [] } = (machine.isRoot && (await adminAccess(machine.paths))) || {};
   const others = endpoints.filter(

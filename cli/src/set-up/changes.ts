@@ -23,7 +23,7 @@ export function readIfAny(path: string): Promise<string | undefined> {
   });
 }
 
-/** The changes that a command makes to its host. If the command fails, they are taken back. */
+/** The changes that a command makes to its host, which are rolled back if the command fails. */
 export class Changes {
   readonly written: string[] = [];
   readonly #machine: Machine;
@@ -53,12 +53,12 @@ export class Changes {
     }
   }
 
-  /** Later changes are taken back first. */
+  /** Changes are undone in reverse order. */
   onFailure(undo: () => Promise<unknown>): void {
     this.#undo.push(undo);
   }
 
-  /** Writes a file in one step, unless it has this text. */
+  /** Writes a file atomically, unless it already has this content. */
   async write(file: PlannedFile): Promise<void> {
     const { path } = file;
     const was = await readIfAny(path);

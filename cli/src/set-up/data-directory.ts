@@ -23,7 +23,7 @@ export async function prepareDataDir(machine: Machine, dataDir: string): Promise
   await machine.run('chown', 'lockstep:', dataDir);
 }
 
-/** The file system creates these, or a member that fails to start. */
+/** Entries created by the file system, or by a member that fails to start. */
 const notData = /^(lost\+found|lock\.(info|sock)|\.writable-\d+|gave-way\.txt)$/;
 
 export function namesIn(folder: string): Promise<string[]> {

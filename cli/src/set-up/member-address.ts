@@ -14,7 +14,10 @@ export interface MemberAddress {
   /** `host:port` for clients and for other members. */
   readonly client: string;
   readonly peer: string;
-  /** On Debian, a host's own name resolves to loopback. So a member with a name listens on all addresses. */
+  /**
+   * On Debian, a host's own name resolves to loopback, so a member addressed by name listens on all
+   * interfaces.
+   */
   readonly bound: string;
   readonly listen: { readonly client: string; readonly peer: string };
 }

@@ -25,7 +25,7 @@ export const loopbackNames: readonly string[] = ['localhost', '127.0.0.1', '::1'
 const handshakeMsMax = 5_000;
 const reloadMsMax = 20_000;
 
-/** Returns the name in the one spelling in which names are compared, or undefined if it is invalid. */
+/** Normalizes a name for comparison. Returns undefined if it is invalid. */
 function canonical(name: string): string | undefined {
   if (isIP(name) === 4) return name;
   if (isIP(name) === 6)

@@ -1,4 +1,4 @@
-/** The member that `init` runs on its host, with the files that the manual lets a person write. */
+/** The member that `init` runs on its host, with the same files as a manual setup. */
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
@@ -54,7 +54,7 @@ export interface OwnMember {
   readonly access: Access;
   /** Empty if an earlier `init` has written them. */
   readonly files: readonly PlannedFile[];
-  /** The certificate with further names for the member of an earlier `init`, if it needs one. */
+  /** If an existing member needs additional names, its extended certificate. */
   readonly extension: readonly PlannedFile[];
   readonly hasData: boolean;
 }
@@ -80,7 +80,7 @@ export async function planMember(
   const [settings, access] = [await readIfAny(paths.member), await adminAccess(paths)];
   const dataDir = await dataDirOf(paths);
   const hasSettings = hasOwnSettings(settings);
-  // The file of the administrator is written last.
+  // The admin file is written last.
   if (access !== undefined) {
     if (!hasSettings) {
       throw new Error(
@@ -175,7 +175,7 @@ async function freeAddress(given: string | undefined, ifTaken: string): Promise<
 
 /** Returns whether these endpoints name the member that an earlier `init` has started here. */
 export async function isOwnMember(paths: Paths, endpoints: readonly string[]): Promise<boolean> {
-  // A dry run may lack the right to read the file.
+  // A dry run may lack permission to read the file.
   const access = await adminAccess(paths).catch(() => undefined);
   return access !== undefined && access.endpoints[0] === endpoints[0];
 }
@@ -235,7 +235,7 @@ function firstSettings(
   return settingsFile(paths, { name, address }, earlier);
 }
 
-/** Returns the files with which the member and root know each other. */
+/** Returns the files that the member and root use to authenticate each other. */
 function loginFiles(paths: Paths, certificate: Issued, password: string): PlannedFile[] {
   const dropIn = [
     '# A new store requires this password from its first request.',
@@ -264,7 +264,7 @@ interface Start {
 async function createCluster({ io }: Context, machine: Machine, file: string | undefined) {
   const dataDir = await dataDirOf(machine.paths);
   await prepareDataDir(machine, dataDir);
-  // The service does not see the variables of this shell.
+  // The service doesn't inherit this shell's environment.
   const config = await soleConfigOf({ ...io, env: {} }, { config: machine.paths.member, dataDir });
   if (file === undefined) return bootstrapCluster(config);
   const { restoreBackup } = await import('@lockstep/server/backup');

@@ -1,4 +1,7 @@
-/** A value as one word, which a person carries to another host. It holds a secret, so no message quotes it. */
+/**
+ * Encodes a value as a token that an operator copies to another host. It contains a secret, so
+ * messages never quote it.
+ */
 import { createReadStream, existsSync } from 'node:fs';
 import type { Readable } from 'node:stream';
 import { gunzipSync, gzipSync } from 'node:zlib';
@@ -6,15 +9,15 @@ import { askPassword, type Io } from '../shell/index.ts';
 
 const bytesMax = 256 * 1024;
 
-/** The checksum of gzip shows a word that was cut or changed. */
+/** The gzip checksum detects a truncated or altered token. */
 export function encodeWord(prefix: string, value: object): string {
   return prefix + gzipSync(JSON.stringify(value)).toString('base64url');
 }
 
 /**
- * Ignores white space, because mail and chat break long lines.
+ * Ignores whitespace, because email and chat wrap long lines.
  * @param isValid may throw for a value of another shape.
- * @returns undefined if the text is no whole word.
+ * @returns undefined unless the text is a complete token.
  */
 export function decodeWord<Value>(
   prefix: string,
@@ -32,12 +35,12 @@ export function decodeWord<Value>(
   }
 }
 
-/** Returns whether a field of a word can become a line of a settings file. */
+/** Returns whether a token field is safe to write as a line of a settings file. */
 export function isLine(line: unknown): boolean {
   return typeof line === 'string' && /^\P{C}+$/u.test(line);
 }
 
-/** Reads an operand that is the word itself, a file, or `-`. */
+/** Reads an operand that is the token itself, a file, or `-`. */
 export async function givenText(io: Io, operand: string, prompt: string): Promise<string> {
   if (operand === '-') return io.stdin.isTTY ? askPassword(io, prompt) : firstBytes(io.stdin);
   return existsSync(operand) ? firstBytes(createReadStream(operand)) : operand;

@@ -1,8 +1,8 @@
-/** Files of variables, in the form that both systemd and a shell read. */
+/** Environment files, in a syntax that both systemd and a shell can read. */
 
 type Writer = `${'member' | 'reboot'} ${'init' | 'join'}`;
 
-/** Returns the first line of a file, by which the commands know their own files. */
+/** Returns the first line that marks a file as written by a setup command. */
 export function markOf(writer: Writer): string {
   return `# Written by "lockstep ${writer}".`;
 }
@@ -26,7 +26,7 @@ export function activeLines(text = ''): string[] {
     .filter((line) => /^[^#]/.test(line));
 }
 
-/** A comment, or an assignment. Its value goes on after a backslash, and within quotes. */
+/** A comment or an assignment. A value continues after a backslash and within quotes. */
 const statement =
   /^[ \t]*(?:[#;].*|(?:export )?(\w+)=[ \t]*("(?:\\[\s\S]|[^"\\])*"|'[^']*'|(?:\\\n|.)*))/gm;
 

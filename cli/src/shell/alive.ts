@@ -1,7 +1,7 @@
 /**
- * Lets `lockstep health --alive` ask the main process of its container whether it responds, without knowing its
- * addresses, certificates and users. They meet at an abstract socket with the name of their process namespace, because
- * containers can share a network.
+ * Lets `lockstep health --alive` check that its container's main process responds, without knowing
+ * its addresses, certificates or users. They use an abstract socket named after the PID namespace,
+ * because containers can share a network.
  */
 import { readlinkSync } from 'node:fs';
 import { connect, createServer } from 'node:net';

@@ -27,7 +27,7 @@ export interface WaitTime {
   readonly wait: string | undefined;
 }
 
-/** Node's timers fire at once for a longer delay. */
+/** Node's timers fire immediately if the delay is longer than this. */
 const timerMsMax = 2 ** 31 - 1;
 
 /** Parses `--wait`. @throws UsageError */

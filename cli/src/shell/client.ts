@@ -23,7 +23,7 @@ export async function withClient<Result>(
     readonly endpoints?: readonly string[];
     readonly learnEndpoints?: boolean;
     readonly exactlyOnce?: boolean;
-    /** Whether the command itself enables authentication, so that a warning would be outdated at once. */
+    /** Whether this command enables authentication, which would make the warning obsolete. */
     readonly enablesAuth?: boolean;
   } = {},
 ): Promise<Result> {

@@ -5,7 +5,7 @@ export function ourIdentity(): string {
   return `${userName()}@${hostname()} pid ${process.pid}`;
 }
 
-/** Returns the author of reboot orders, as the history shows it. */
+/** Returns the author that the reboot history shows for operator requests. */
 export function ourName(): string {
   return `${userName()}@${hostname()}`;
 }

@@ -1,6 +1,6 @@
 /**
- * What verbs use of the command. Every start loads it. Files that all verbs import together become one file of the
- * bundle, which loads faster than many.
+ * The framework that commands use, loaded on every start. Files that all commands import together
+ * become one chunk of the bundle, which loads faster than many.
  */
 
 export * from '../output/answer.ts';

@@ -38,14 +38,17 @@ export interface Io {
    * for a slow reader, and exits when the reader closes the pipe.
    */
   dropUnwritable(): void;
-  /** Call it in a command whose work or exit code matters. It then goes on when the reader closes the pipe. */
+  /**
+   * Makes the command continue if the reader closes the pipe. Call it if the work or the exit code
+   * matters.
+   */
   outlastReader?(): void;
 }
 
 let outlastsReader = false;
 let nowhere: OutputStream | undefined;
 
-/** Called when the reader has closed the pipe. Returns whether the command goes on. */
+/** Called when the reader has closed the pipe. Returns whether the command continues. */
 export function goesOnWithoutReader(): boolean {
   if (outlastsReader) nowhere ??= new Writable({ write: (_chunk, _encoding, done) => done() });
   return outlastsReader;

@@ -8,7 +8,7 @@ export interface Operands {
   readonly command: readonly string[] | undefined;
 }
 
-/** Returns the operands of a verb, and the command after "--". @throws UsageError */
+/** Returns the operands, and the child command after "--". @throws UsageError */
 export function operandsOf(command: Command): Operands {
   return splitCommand(command.args, typedLine(command));
 }

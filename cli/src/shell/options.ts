@@ -1,8 +1,10 @@
-/** The options of a verb as a table, from which commander's options and the type of their values follow. */
+/**
+ * A command's options as a table, from which commander's options and their value types are derived.
+ */
 
 import { type Command, Option } from 'commander';
 
-/** Has the flags of each option, such as `--limit <count>`, with its help or its row. */
+/** Maps each option's flags, such as `--limit <count>`, to its help text or its row. */
 export type OptionTable = Readonly<Record<string, string | OptionRow>>;
 
 export interface OptionRow {
@@ -13,7 +15,9 @@ export interface OptionRow {
   readonly hidden?: true;
   /** The heading in the help, if it is not "Options:". */
   readonly heading?: string;
-  /** Joins a value with those before it, as `repeated` does. Without it, the last value counts. */
+  /**
+   * Combines a value with the earlier ones, as `repeated` does. By default, the last value wins.
+   */
   collect?(value: string, before: unknown): unknown;
 }
 

@@ -1,4 +1,7 @@
-/** How this command is started: by the process itself, and by a user who pastes a suggestion into a shell. */
+/**
+ * How to invoke the CLI, both for the process itself and for a user who pastes a suggestion into a
+ * shell.
+ */
 
 import { realpathSync } from 'node:fs';
 import { basename, delimiter, join, relative, resolve } from 'node:path';
@@ -6,18 +9,21 @@ import { fileURLToPath } from 'node:url';
 import { shellQuoted } from '@lockstep/client/internal/base';
 import type { Io } from './io.ts';
 
-/** The single executable is Node and the command in one file. */
+/** The single executable bundles Node and the CLI in one file. */
 export function isSingleExecutable(): boolean {
   return process.getBuiltinModule?.('node:sea')?.isSea() === true;
 }
 
-/** Returns the file with which Node starts this command; undefined for the single executable. */
+/** Returns the CLI's entry script; undefined for the single executable. */
 export function ownScript(): string | undefined {
   if (isSingleExecutable()) return undefined;
   return fileURLToPath(new URL('../../bin/lockstep.js', import.meta.url));
 }
 
-/** Returns what starts this command in another shell in the same folder: `lockstep` if the PATH has it, or else its path. */
+/**
+ * Returns how to run the CLI from another shell in this directory: `lockstep` if it is on the PATH,
+ * otherwise its path.
+ */
 export function ownCommand(
   env: Io['env'],
   program: string = isSingleExecutable() ? process.execPath : (process.argv[1] ?? ''),
@@ -31,7 +37,7 @@ export function ownCommand(
     .filter((path) => env.npm_command === undefined || basename(path) !== '.bin');
   const found = paths.map((path) => realPathOf(join(path, 'lockstep'))).find(Boolean);
   if (found === file) return 'lockstep';
-  // Under the name etcd, the command only serves.
+  // When invoked as etcd, the CLI can only run `serve`.
   const path = resolve(basename(program) === 'etcd' ? file : program);
   const near = relative(folder, path);
   if (near.startsWith('..')) return shellQuoted(path);

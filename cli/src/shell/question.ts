@@ -8,7 +8,7 @@ export async function isAffirmed({ stdin, stderr }: Io, question: string): Promi
     text += String(chunk);
     if (text.includes('\n')) return /^\s*y(es)?\s*$/i.test(text.split('\n', 1)[0] ?? '');
   }
-  // After Ctrl-D, the cursor is still in the line of the question.
+  // After Ctrl-D, the cursor is still on the prompt's line.
   stderr.write('\n');
   return false;
 }

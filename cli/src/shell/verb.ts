@@ -17,8 +17,8 @@ import {
 } from './options.ts';
 
 /**
- * Where the help lists a verb: among the few that a newcomer sees first, under its heading only, or among the frozen
- * extras.
+ * Where the help lists a command: among the few that a newcomer sees first, under its heading only,
+ * or among the frozen extras.
  */
 export type Place = 'first' | 'heading' | 'extras';
 
@@ -30,7 +30,7 @@ interface Declaration<Usage extends string, OperandRows, Options, Request> {
   readonly alias?: string;
   readonly summary: string;
   readonly place?: Place;
-  /** False if the global options have no use for the verb. Its help then does not name them. */
+  /** False if the global options don't apply to the command, so that its help omits them. */
   readonly connects?: false;
   readonly description: string;
   readonly operands?: OperandRows;
@@ -39,23 +39,32 @@ interface Declaration<Usage extends string, OperandRows, Options, Request> {
   readonly help?: string;
   /** A test runs all examples. */
   readonly examples: string;
-  /** Turns the operands and options into what `run` gets. Its errors come before the refusal of `--output table`. */
+  /**
+   * Converts the operands and options to the input of `run`. Runs before `--output table` is
+   * rejected.
+   */
   parse?(
     given: Given<Usage, OperandRows, Options>,
     command: Command,
     context: Context,
   ): Request | Promise<Request>;
-  /** Without it, `--output table` is refused before `run`. Write it after `parse`, which gives it its type. */
+  /**
+   * If unset, `--output table` is rejected before `run`. Declare it after `parse`, from which its
+   * type is inferred.
+   */
   readonly table?: TableUse<NoInfer<Request>>;
-  /** Returns what to print. A verb that prints as it goes calls `show`, and returns its exit code. */
+  /**
+   * Returns what to print. A command that streams its output calls `show` and returns its exit
+   * code.
+   */
   run(context: Context, request: NoInfer<Request>, command: Command): Promise<Answer | number>;
 }
 
 type TableUse<Request> =
   | true
-  /** The verb has no table, but accepts `--output table`. */
+  /** The command has no table, but accepts `--output table`. */
   | 'as text'
-  /** Returns the words for a use that has no table, such as `--follow`. */
+  /** Names the variant that has no table output, such as `--follow`. */
   | { except(request: Request, name: string): string | undefined };
 
 type OperandTable = Readonly<Record<string, Pick<OptionRow, 'help' | 'choices'>>>;
@@ -73,15 +82,15 @@ type OperandsOf<Words, Rows> = Words extends `${infer First} ${infer Rest}`
         ? Record<Name, Name extends keyof Rows ? TextOf<Rows[Name]> : string>
         : unknown;
 
-/** What the verbs need of the program. */
+/** What commands need from the program. */
 export interface Shell {
   context(): Context;
   setExitCode(code: number): void;
-  /** Returns false if the command line needs no more of a command than its line in the help. */
+  /** Returns false if this invocation needs only the command's summary line for the help. */
   needs(command: Command): boolean;
 }
 
-/** Adds a verb, or a group of verbs, to a command. */
+/** Adds a command or a command group to its parent. */
 export type Verb = (parent: Command, shell: Shell) => void;
 
 const places = new WeakMap<Command, Place | undefined>();
@@ -164,7 +173,7 @@ interface Group {
   readonly summary: string;
   readonly place?: Place;
   readonly description: string;
-  /** Whether commander adds its verb `help` to the group. */
+  /** Whether commander adds its `help` subcommand to the group. */
   readonly hasHelpVerb?: true;
   readonly verbs: Verbs;
 }

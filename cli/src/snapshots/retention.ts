@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
-/** The size of a whole backup is a multiple of this. */
+/** A complete backup's size is a multiple of this. */
 const blockBytes = 512;
 
 export const ownName = /^lockstep-(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\dZ)\.snap$/;
@@ -15,8 +15,8 @@ export async function ownFiles(directory: string): Promise<string[]> {
 }
 
 /**
- * Keeps the verified backup, whatever the clock says, and the newest whole ones of the others.
- * Returns the deleted files.
+ * Keeps the verified backup regardless of its timestamp, plus the newest complete ones. Returns the
+ * deleted files.
  * @param unique files that are neither deleted nor counted.
  */
 export async function deleteOld(
@@ -29,7 +29,7 @@ export async function deleteOld(
   const others = (await ownFiles(directory)).filter((file) => file !== verified);
   const sizes = await Promise.all(others.map(async (file) => (await stat(file)).size));
   const cutOff = others.filter((_, at) => (sizes[at] || 1) % blockBytes !== 0);
-  // A name from the future says nothing about the age of its file.
+  // A timestamp in the future says nothing about the file's age.
   const goesFirst = (file: string): number =>
     Number(file > verified) + 2 * Number(cutOff.includes(file));
   const surplus = (files: readonly string[]): string[] =>
@@ -50,9 +50,9 @@ export async function deleteOld(
 }
 
 /**
- * Returns the files with writes that the current backup lacks. A store that was set back shows
- * this only for a number of elections, so an empty file `NAME.keep` records the finding.
- * @param pieces the content of the current backup, if that has no file.
+ * Returns the backups with writes that the current one lacks. A rollback is detectable only for a
+ * limited number of elections, so an empty `NAME.keep` file records it.
+ * @param pieces the content of the current backup, if it has no file.
  */
 export async function withOwnWrites(
   directory: string,

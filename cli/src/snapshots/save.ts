@@ -59,7 +59,7 @@ export async function confirmSaved(context: Context, { endpoint }: SavedSnapshot
       endpoints: [endpoint],
     });
   } catch (error) {
-    // An older member has counted the backup when it sent it.
+    // Older members lack this call, and count a backup as soon as they send it.
     if (codeOf(error) === 'unknown_method') return;
     warn(
       context.io,
@@ -76,7 +76,8 @@ async function saveOnce(
 ): Promise<SavedSnapshot> {
   const { force = false, serializable = false, signal } = options;
   const present = statSync(file, { throwIfNoEntry: false });
-  // The new file takes the place of the name. /dev/stdout may lead to a regular file.
+  // The rename would replace the path itself. /dev is checked too, as /dev/stdout may point to a
+  // regular file.
   if (file === '-' || present?.isFile() === false || dirname(resolve(file)) === '/dev')
     throw new Error(`${file} is not a regular file: save to a regular file, then copy it`);
   if (!force && present !== undefined) throw alreadyExists(file);
@@ -134,8 +135,8 @@ async function saveOnce(
 const staleMs = 10 * 60_000;
 
 /**
- * Removes temporary files of killed saves.
- * @param isOwn tests the name that the file would have got.
+ * Removes temporary files left by killed saves.
+ * @param isOwn tests the file's intended final name.
  */
 export async function removeStaleFiles(
   directory: string,
@@ -172,7 +173,7 @@ async function moveInto(temporary: string, file: string, force: boolean): Promis
   await syncDirectory(dirname(resolve(file)));
 }
 
-/** Adds the name of the file to errors of the system. */
+/** Adds the file name to system errors. */
 function writeFailure(file: string, error: unknown): unknown {
   if (!(error instanceof Error) || !('syscall' in error)) return error;
   const Failure = ['ENOSPC', 'EDQUOT'].includes(String(codeOf(error))) ? NoRoomError : Error;

@@ -83,7 +83,7 @@ export async function saveOnSchedule(
   }
 }
 
-/** Old backups are deleted after the new one is safe, or before if the disk has no room for it. */
+/** Old backups are deleted once the new one is safe, or beforehand if disk space is short. */
 async function saveAndPrune(
   context: Context,
   directory: string,
@@ -188,7 +188,7 @@ function timeOf(file: string): number {
   return Date.parse(basename(file).replace(ownName, '$1:$2:$3'));
 }
 
-/** Node's timers fire at once for a delay of more than 24 days. */
+/** Node's timers fire immediately if the delay exceeds 24 days. */
 async function longSleep(ms: number, signal: AbortSignal): Promise<void> {
   const hourMs = 3_600_000;
   for (let left = ms; left > 0; left -= hourMs) {

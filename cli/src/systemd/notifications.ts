@@ -43,7 +43,7 @@ export class SystemdNotifications {
 
   #send(state: State, socket: number | undefined): void {
     if (socket !== undefined && isWritten(socket, state)) return;
-    // Sends in the name of its parent if that is root, and otherwise in its own.
+    // Sends on behalf of its parent when run as root, and otherwise under its own PID.
     const child = spawn('systemd-notify', [state], {
       env: { ...process.env, NOTIFY_SOCKET: this.#path },
       stdio: 'ignore',

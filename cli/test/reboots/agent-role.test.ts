@@ -112,7 +112,7 @@ describe('the role for the agent of one host', () => {
     await until(({ state }) => state === expected);
   }
 
-  /** Repeats an order that is refused because the agent has just written the record. */
+  /** Retries a request that is rejected because the agent has just written the record. */
   async function order(reason: string): Promise<void> {
     for (;;) {
       try {
@@ -178,16 +178,16 @@ describe('the role for the agent of one host', () => {
       const { failure: _, ...record } = JSON.parse(kv?.value ?? '');
       return JSON.stringify(record);
     });
-    // Otherwise the agent may see the order before it has seen the change.
+    // Otherwise the agent may see the request before the change.
     await until(({ failure }) => failure === undefined);
     await order('it cannot be drained');
-    // The agent returns the slot, and the order lasts.
+    // The agent releases the slot, and the request remains.
     await until(({ state, request }) => state === 'waiting' && request?.gaveBack !== undefined);
     await stopped(agent);
 
     const other = await start('--no-coordinate', '--state-dir', path('other')).done;
     assert.match(other.stderr, /ID a belongs to another machine/);
-    // A dry run finds the directory of the service by itself.
+    // A dry run finds the service's directory automatically.
     cpSync(path('state'), path('host/var/lib/lockstep-reboot-agent'), { recursive: true });
     const beside = await start('--dry-run', '--root', path('host'), '--state-dir', stateDirDefault)
       .done;

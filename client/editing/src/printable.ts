@@ -78,7 +78,7 @@ function hex(code: number, digits: number): string {
 
 const shownMax = 10;
 
-/** Joins the first items, and adds the number of the others. */
+/** Joins the first few items and appends a count of the rest. */
 export function listed(items: readonly string[], separator: string): string {
   const rest = items.length - shownMax;
   const shown = items.slice(0, shownMax);

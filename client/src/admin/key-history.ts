@@ -113,7 +113,7 @@ export class KeyHistory {
           for (const event of item.type === 'events' ? item.events : []) {
             if (before === undefined || latestFirst(before, event) < 0) events.push(event);
           }
-          // Shortens the list seldom, so that a long history takes little time and memory.
+          // Trim the list only occasionally, to keep both time and memory low for a long history.
           if (events.length > 2 * limit) events.sort(latestFirst).length = limit + 1;
           if (item.revision >= lastRevision) break;
         }

@@ -14,12 +14,12 @@ export interface Clock {
 
 const timerMsMax = 2 ** 31 - 1;
 
-// Read when the module is loaded, so that fake timers of a test do not stop the client.
+// Captured at load time, so that a test's fake timers don't stall the client.
 const { setTimeout, clearTimeout } = globalThis;
 const now = performance.now.bind(performance);
 const wall = Date.now;
 
-/** Like `queueMicrotask`, which is slower in Node and which fake timers replace. */
+/** Like `queueMicrotask`, but faster in Node and unaffected by fake timers. */
 export function afterThisTask(run: () => void): void {
   void Promise.resolve().then(run);
 }

@@ -1,6 +1,6 @@
 /**
- * Returns the time before the next attempt: `firstMs` after no earlier failure, and twice as long after each further one. Callers
- * that could all retry at the same moment multiply it by a random number.
+ * Returns the exponential backoff delay: `firstMs` at first, doubling with each further failure.
+ * Callers that might all retry simultaneously multiply it by a random jitter.
  */
 export function backoffMs(failures: number, firstMs: number, longestMs: number): number {
   return Math.min(longestMs, firstMs * 2 ** Math.min(failures, 30));
@@ -17,7 +17,10 @@ const msPerUnit: Readonly<Record<string, number>> = {
   d: 86_400_000,
 };
 
-/** Returns the milliseconds of a duration in Go's syntax, with days: `500ms`, `1h30m`, `14d`. Undefined if it is invalid. */
+/**
+ * Parses a Go-style duration, extended with days (`500ms`, `1h30m`, `14d`), to milliseconds.
+ * Returns undefined if it is invalid.
+ */
 export function parseDuration(text: string): number | undefined {
   if (text === '0') return 0;
   let [total, length] = [0, 0];

@@ -1,4 +1,7 @@
-/** The variables that tell the command and `Client.fromEnv` how to reach a cluster. An empty variable is not set. */
+/**
+ * The environment variables that tell the CLI and `Client.fromEnv` how to reach a cluster. Empty
+ * ones count as unset.
+ */
 
 export type Variables = Readonly<Record<string, string | undefined>>;
 
@@ -30,7 +33,7 @@ export function endpointsIn(
 export function tlsFileIn(env: Variables, name: TlsFileName): Given | undefined {
   const upper = name.toUpperCase();
   if (name !== 'key') return firstSet(env, [`LOCKSTEP_${upper}`, `ETCDCTL_${upper}`]);
-  // In a command of `lockstep watch`, LOCKSTEP_KEY is the key of the event.
+  // In a command run by `lockstep watch`, LOCKSTEP_KEY is the event's key.
   const own = env.LOCKSTEP_KEY === env.LOCKSTEP_EVENT_KEY ? [] : ['LOCKSTEP_KEY'];
   return firstSet(env, [...own, 'LOCKSTEP_TLS_KEY', 'ETCDCTL_KEY']);
 }

@@ -1,4 +1,4 @@
-/** Returns a text for whatever was thrown. */
+/** Returns a message for any thrown value. */
 export function messageOf(error: unknown): string {
   try {
     return String(error instanceof Error ? error.message || error.name : error);

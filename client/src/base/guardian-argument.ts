@@ -1,2 +1,2 @@
-/** With this only argument, the program of a guardian must call `actAfterDeath`. */
+/** When this is its only argument, a guardian program must call `actAfterDeath`. */
 export const guardianArgument = '--after-death-of-holder';

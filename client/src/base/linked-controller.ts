@@ -2,11 +2,12 @@ import { whenAborted } from './abort-listener.ts';
 import type { Clock } from './clock.ts';
 
 /**
- * A controller that also aborts with the first of its sources. When the work is over, call `abort`
- * or `unlink`, so that the sources forget the controller.
+ * An abort controller that also aborts when any of its source signals does. Call `abort` or
+ * `unlink` when the work is done, so that the sources release it.
  *
- * It replaces `AbortSignal.any` and `AbortSignal.timeout`. Node keeps a signal of `any` and its
- * listeners for as long as a source lives, and Node 20 can collect a `timeout` before it fires.
+ * It replaces `AbortSignal.any` and `AbortSignal.timeout`. Node retains an `any` signal and its
+ * listeners for as long as a source lives, and Node 20 can garbage-collect a `timeout` signal
+ * before it fires.
  */
 export class LinkedController {
   readonly #controller = new AbortController();
@@ -33,7 +34,7 @@ export class LinkedController {
     this.#controller.abort(reason);
   }
 
-  /** Leaves the sources and cancels the timer, without an abort. */
+  /** Detaches from the sources and cancels the timer without aborting. */
   unlink(): void {
     for (const unlink of this.#links.splice(0)) unlink();
   }
@@ -48,7 +49,7 @@ export class LinkedController {
   }
 }
 
-/** Returns the reason of a signal, which the functions of Node wrap; other errors as they are. */
+/** Unwraps the abort reason from Node's AbortError. Returns other errors unchanged. */
 export function reasonBehind(error: unknown): unknown {
   return error instanceof Error && error.name === 'AbortError' ? error.cause : error;
 }

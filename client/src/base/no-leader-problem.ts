@@ -1,2 +1,2 @@
-/** The entry in the `errors` of a member's status that says the same as `leaderId: null`. */
+/** The entry in a member's status `errors` that corresponds to `leaderId: null`. */
 export const noLeaderProblem = 'no leader is known';

@@ -1,4 +1,4 @@
-/** Returns a text as one word of a shell, with quotes only if it needs them. */
+/** Quotes a string as a single shell word, if it needs quoting. */
 export function shellQuoted(word: string): string {
   // zsh expands a word that begins with "=".
   return /^(?!=)[\w./:@%+=,-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;

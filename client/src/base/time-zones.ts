@@ -1,6 +1,6 @@
-/** Abbreviations that `Intl` accepts as time zones, but takes for another zone than people mean. */
+/** Time zone abbreviations that `Intl` accepts but maps to a different zone than users intend. */
 
-/** The names of three letters that mean what they seem to. */
+/** Three-letter names that mean what users expect. */
 const clearNames = /^(UTC|UCT|GMT|CET|EET|MET|WET|HST|JST|PST|CAT|EAT|PRC|ROC|ROK)$/i;
 
 const likelyPlaces: Readonly<Record<string, string>> = {
@@ -11,7 +11,7 @@ const likelyPlaces: Readonly<Record<string, string>> = {
   MST: 'America/Denver',
 };
 
-/** Returns what a misleading name of a time zone is taken for; undefined for any other name. */
+/** Explains how a misleading time zone name is interpreted. Returns undefined for other names. */
 export function whyMisleading(timeZone: string): string | undefined {
   if (!/^[a-z]{3}$/i.test(timeZone) || clearNames.test(timeZone)) return undefined;
   const place = likelyPlaces[timeZone.toUpperCase()] ?? 'Europe/Berlin';

@@ -39,7 +39,7 @@ const optionRules: OptionRules<CacheOptions & DecodeOptions> = {
   onDecodeError: true,
 };
 
-/** Failovers and restarts take less time, and need no attention. */
+/** Failovers and restarts finish sooner than this and don't deserve a warning. */
 const outageWarningMs = 30_000;
 
 export interface CacheChange<Entry> {
@@ -78,7 +78,7 @@ export interface CacheSource<Entry> {
 
 type State =
   | { readonly kind: 'current' }
-  /** Without a refusal, the client waits for a member. */
+  /** If `refusal` is unset, the client is waiting for a member. */
   | { readonly kind: 'stale'; readonly since: number; readonly refusal?: LockstepError | undefined }
   | { readonly kind: 'closed'; readonly since: number; readonly reason: unknown };
 
@@ -247,7 +247,7 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
    * as React expects: `useSyncExternalStore(cache.subscribe, () => cache.get('color'))`.
    */
   readonly subscribe = (changed: () => void): (() => void) => {
-    // Another function each time, so that one listener can subscribe twice.
+    // Wrap it in a new function, so that the same listener can subscribe twice.
     const listener = (): void => changed();
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -387,12 +387,15 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
   }
 }
 
-/** What the owner of a cache decides. */
+/** The hooks that a cache's owner provides. */
 export interface CacheOwner<Shaped> extends Pick<CacheSource<Shaped>, 'shape' | 'beforeChanges'> {
   leavesOut?(kv: KeyValue): boolean;
-  /** Resolves with true if the next attempt may succeed, because the owner selects other ranges. Never rejects. */
+  /**
+   * Resolves to true if the owner has changed the ranges, so that a retry may succeed. Never
+   * rejects.
+   */
   avoidRefusal?(): Promise<boolean>;
-  /** Tells a person why the cache is stale. By default, with a warning of the process. */
+  /** Reports why the cache is stale. Default: emits a process warning. */
   readonly report?: ((reason: LockstepError) => void) | undefined;
 }
 
@@ -403,7 +406,7 @@ export interface StartedCache<Shaped> {
   readonly opened: Promise<LiveCache<Shaped>>;
 }
 
-/** Starts a cache of several ranges. The defaults are those of the first. */
+/** Starts a cache over several ranges. The defaults apply to the first range. */
 export function startCache<Shaped>(
   client: Client,
   selectors: readonly [Selector, ...Selector[]],

@@ -1,4 +1,7 @@
-/** The one way to keep up with keys: read them, watch them, and read them again after a compaction, a restore or an error. */
+/**
+ * The standard way to track keys: load them, watch them, and reload after a compaction, restore or
+ * error.
+ */
 
 import { pause } from '../base/clock.ts';
 import type { Client } from '../core/client.ts';
@@ -15,7 +18,10 @@ export interface KeyChanges {
   readonly isFirst: boolean;
 }
 
-/** Is called before each reading. It returns a revision if it has read the keys itself, for example only as many as fit. */
+/**
+ * Called before each load. Returns a revision if it loaded the keys itself, for example to read
+ * only as many as fit.
+ */
 export type KeySource = () => Promise<{
   readonly ranges: readonly Selector[];
   readonly revision?: number | undefined;
@@ -24,20 +30,23 @@ export type KeySource = () => Promise<{
 export interface FollowOptions {
   readonly signal: AbortSignal;
   readonly keysOnly?: boolean | undefined;
-  /** Is called with an error such as a missing permission. Returns the milliseconds until the next reading, or throws. */
+  /**
+   * Called on errors such as a missing permission. Returns the delay in milliseconds before
+   * reloading, or throws.
+   */
   readonly retryAfter?: ((error: unknown) => number) | undefined;
 }
 
 /**
- * Yields the keys, and then their changes. Never yields a part of a revision or of a reading.
- * @throws the signal's reason; ClosedError; without `retryAfter`, any error of a read or a watch.
+ * Yields the keys, then their changes. Never yields a partial revision or a partial load.
+ * @throws the signal's reason; ClosedError; without `retryAfter`, any read or watch error.
  */
 export async function* follow(
   client: Client,
   source: readonly Selector[] | KeySource,
   { signal, keysOnly = false, retryAfter }: FollowOptions,
 ): AsyncGenerator<KeyChanges, never, undefined> {
-  // Without progress notifications, unrelated writes and a compaction could force a new reading.
+  // Without progress notifications, unrelated writes and a compaction could force a reload.
   const options = { keysOnly, progressNotify: true, signal };
   for (;;) {
     try {
@@ -63,7 +72,7 @@ export async function* follow(
   }
 }
 
-/** Joins the parts of each reading of a watch with the options `initial` and `relist`. */
+/** Combines the batches of each listing, for a watch with the `initial` and `relist` options. */
 export async function* wholeRevisions(watch: Watch): AsyncGenerator<KeyChanges, void, undefined> {
   const listed: WatchEvent[] = [];
   for await (const item of watch.items()) {

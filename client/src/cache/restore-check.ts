@@ -10,8 +10,8 @@ import type { KeyChanges } from './follow.ts';
 const retryMs = 500;
 
 /**
- * Compares a copy of keys with a store that has no history id. A restored etcd looks like the old
- * one to a gateway that has just started, so only the copy can show the restore.
+ * Detects a restore by comparing a local copy of the keys with a store that has no history id. To a
+ * freshly started gateway, a restored etcd looks like the original, so only the copy can reveal it.
  */
 export class CopyCheck {
   readonly #client: Client;
@@ -21,7 +21,7 @@ export class CopyCheck {
   #revision = 0;
   /** The history from which the keys were read. */
   #history: StoreHistory | undefined;
-  /** Stands for the connection over which the keys were read. */
+  /** Identifies the connection over which the keys were read. */
   #greeting: object | undefined;
 
   constructor(client: Client, ranges: () => readonly KeySelector[], keysOnly: boolean) {
@@ -54,8 +54,8 @@ export class CopyCheck {
   }
 
   /**
-   * Resolves when the copy is right, or the client has been told that the store was replaced.
-   * @param moveOn asks for a later revision of the copy, because its present one may be compacted.
+   * Resolves once the copy is verified, or the client has been told that the store was replaced.
+   * @param advance moves the copy to a later revision, because its current one may be compacted.
    */
   async run(signal: AbortSignal, moveOn: () => Promise<unknown>): Promise<void> {
     const { store, clock } = wireOf(this.#client);

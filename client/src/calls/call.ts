@@ -29,7 +29,10 @@ export interface Call extends Deadline {
   readonly reject: (reason: unknown) => void;
   attempts: number;
   ticket: Ticket | undefined;
-  /** The parameter `turn` as JSON. A retry at a member of 1.0 is the same put without it, and so runs only once too. */
+  /**
+   * The `turn` parameter as JSON. A retry on a 1.0 member sends the same put without it, so it is
+   * still applied only once.
+   */
   turn: string | undefined;
   /** True if an earlier attempt may have been applied. */
   uncertain: boolean;
@@ -68,11 +71,11 @@ export function newCall<Name extends MethodName>(
   };
 }
 
-/** Returns the request with the params that depend on the time of the attempt and on its member. */
+/** Returns the request frame, adding the params that vary by attempt and member. */
 export function frameOf({ frame, ticket, turn }: Call, offersTurns?: boolean): string {
   let more = turn !== undefined && offersTurns ? `,"turn":${turn}` : '';
   if (ticket !== undefined) more += `,"once":${ticket.ledger.once(ticket)}`;
-  // Each of these methods has another parameter.
+  // These methods always have at least one other parameter.
   return more === '' ? frame : `${frame.slice(0, -2)}${more}}}`;
 }
 

@@ -3,18 +3,18 @@ import { TransientMap } from '../base/transient-map.ts';
 import { ClosedError } from '../errors/errors.ts';
 
 /**
- * The phases of a client, in their order. A client without tasks goes from `draining` to `ending`.
+ * A client's phases, in order. A client without tasks goes straight from `draining` to `ending`.
  *
  * | phase       | waits for                          | new calls      | new locks            |
  * | ----------- | ---------------------------------- | -------------- | -------------------- |
  * | `open`      |                                    | yes            | yes                  |
- * | `draining`  | the tasks that ran at `close`      | yes            | yes                  |
- * | `finishing` | the tasks that began after `close` | yes            | only under some lock |
+ * | `draining`  | the tasks running at `close`       | yes            | yes                  |
+ * | `finishing` | the tasks that began after `close` | yes            | only under a lock    |
  * | `ending`    | sessions and pending calls         | `lease.revoke` | no                   |
  * | `closed`    |                                    | no             | no                   |
  *
- * {@link refusesCalls} and {@link admission} are the last two columns as code. Runs of jobs and
- * terms of `election.run` start only while the client is open, and until {@link announceStop}.
+ * {@link refusesCalls} and {@link admission} implement the last two columns. Job runs and
+ * `election.run` terms start only while the client is open, and not after {@link announceStop}.
  */
 type LifeState = { readonly phase: 'open' } | Closing;
 
@@ -39,13 +39,13 @@ const endingMsMin = 500;
 export class LifeCycle {
   state: LifeState = { phase: 'open' };
   readonly closing = new AbortController();
-  /** Made with the first task, so that a page without locks does not load its code. */
+  /** Created with the first task, so that browser bundles that don't use locks omit its code. */
   declare tasks?: Tasks;
   /** The locks that are held while the client is being closed. */
   declare locks?: Set<ClosingLock>;
   /** See {@link announceStop}. */
   declare stopping?: AbortController;
-  /** Until when an announced stop lets tasks finish, by the monotonic clock. */
+  /** The deadline for tasks once a shutdown has been announced, on the monotonic clock. */
   declare stopsAt?: number;
   /** The tasks that have not ended in time. */
   declare cutOff?: readonly Task[];
@@ -55,8 +55,8 @@ export class LifeCycle {
   #drainMs = 0;
 
   /**
-   * Resolves with whether all tasks have ended in time. The longest `drainMs` of all calls applies,
-   * and counts from the first call.
+   * Resolves to true if all tasks finished in time. The longest `drainMs` of any call applies,
+   * measured from the first call.
    */
   async close(connection: Connection, drainMs: number | undefined): Promise<boolean> {
     const { state } = this;
@@ -101,8 +101,8 @@ export class LifeCycle {
 }
 
 /**
- * Takes the first step of a stop: no run of a job and no term of `election.run` starts any more.
- * Running work is asked to end only by `close`, which lets it finish until `stopsAt`.
+ * Begins a graceful shutdown: no new job runs or `election.run` terms start. Running work isn't
+ * asked to stop until `close`, which gives it until `stopsAt` to finish.
  */
 export function announceStop(life: LifeCycle, stopsAt: number): void {
   life.stopsAt = stopsAt;
@@ -131,11 +131,11 @@ export function awaitsLocks({ state }: LifeCycle): boolean {
 }
 
 /**
- * Returns a function that tells whether the present caller may still get a lock.
+ * Returns a function that checks whether the current caller may still acquire a lock.
  *
- * Nothing shows which code works under a lock from `acquire`, so any call that begins while such a
- * lock is held may belong to that work. Locks from the phase `finishing` do not count, or loops
- * would keep each other going.
+ * There is no way to tell which code runs under a lock from `acquire`, so any call that begins
+ * while one is held may be part of that work. Locks acquired in the `finishing` phase don't count,
+ * or loops could keep each other alive.
  */
 export function admission(life: LifeCycle, caller: 'plain' | 'under a task'): () => boolean {
   if (caller === 'under a task') return () => true;
@@ -159,7 +159,7 @@ interface ClosingLock extends HeldInClose {
   countAsTask(): void;
 }
 
-/** Adds a lock of a client that is being closed. Returns the function to call at its release. */
+/** Registers a lock held by a closing client. Returns a function to call when it is released. */
 export function addLock(life: LifeCycle, held: HeldInClose): () => void {
   let end: (() => void) | undefined;
   const countAsTask = (): void => {
@@ -181,7 +181,10 @@ export function addSession(life: LifeCycle, close: () => Promise<void>): () => v
   return () => life.sessions.delete(close);
 }
 
-/** Returns a text such as `the lock "import"`, or undefined if other work stands for this work. */
+/**
+ * Returns a label such as `the lock "import"`, or undefined if another task's label covers this
+ * work.
+ */
 export type WorkName = () => string | undefined;
 
 /** Work that a closing client waits for. */
@@ -189,9 +192,12 @@ interface Task {
   readonly name: WorkName | undefined;
   /** The session whose lease must not be revoked while the task runs. */
   readonly session: object | undefined;
-  /** Only a client that is being closed waits for the end. */
+  /** Only a closing client waits for the task to end. */
   readonly whenEnded: (() => void)[];
-  /** Returns whether the task awaits the present call of `close`, and so would wait for itself. */
+  /**
+   * Returns whether the task is awaiting the current `close` call, and would therefore wait for
+   * itself.
+   */
   isCaller(): boolean;
 }
 
@@ -213,7 +219,10 @@ class Tasks extends TransientMap<Task, Task> {
     return [...this.keys()].some((task) => task.session === session);
   }
 
-  /** Ends the tasks that await the caller. A timer that a task has only created does not count. */
+  /**
+   * Ends the tasks that are awaiting the caller. A call from a timer that a task merely started
+   * doesn't count.
+   */
   async endCallers(): Promise<void> {
     // The functions that await the caller are known only after they have returned their promises.
     for (let turn = 0; turn < 3; turn++) await undefined;
@@ -221,8 +230,8 @@ class Tasks extends TransientMap<Task, Task> {
   }
 
   /**
-   * Resolves when no task is left. New tasks count too, because a running task may need them, such
-   * as the jobs of a pool. The phase `finishing` keeps them from going on for ever.
+   * Resolves when no tasks remain. New tasks count too, because a running task may depend on them,
+   * as with a worker pool. The `finishing` phase keeps them from continuing forever.
    */
   async drain(state: Closing): Promise<void> {
     while (this.size > 0) {

@@ -44,7 +44,7 @@ export interface Attempt {
   readonly waitMs: number;
 }
 
-/** So a client cannot circle among members that drop it, without a pause. */
+/** Prevents a client from cycling, with no delay, through members that keep dropping it. */
 const workedMs = 1_000;
 
 export const checksPerSilence = 5;
@@ -127,7 +127,8 @@ export class ConnectionMachine {
   lost(now: number, failure: ConnectionFailure): void {
     const lastedMs = now - (this.#openedAt ?? now);
     this.#hasWorked = lastedMs >= workedMs;
-    // Keep one failure even after a stable connection, so that a single member that restarts does not get all clients at once.
+    // Keep one failure even after a stable connection, so that clients don't all reconnect
+    // simultaneously to a restarted single member.
     this.#failures = lastedMs >= this.#settings.stableMs ? 1 : this.#failures + 1;
     this.#openedAt = undefined;
     this.#lastFailures.set(this.endpoint ?? '', failure);

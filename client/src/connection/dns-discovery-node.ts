@@ -1,4 +1,4 @@
-/** Finds the endpoints of a cluster in the DNS, in the same SRV records as the clients of etcd. */
+/** Discovers a cluster's endpoints through DNS, using the same SRV records as etcd clients. */
 import dns, { type SrvRecord } from 'node:dns';
 import { Resolver } from 'node:dns/promises';
 import { systemClock } from '../base/clock.ts';
@@ -17,7 +17,7 @@ export function checkDomain(endpoint: string): void {
   );
 }
 
-/** Gives a client the endpoints of a domain. */
+/** Looks up a domain's endpoints and passes them to the client. */
 export async function lookUpDomain(
   endpoint: string,
   tls: ClientTls | undefined,
@@ -28,8 +28,9 @@ export async function lookUpDomain(
 }
 
 /**
- * Returns the endpoints in the records for TLS or, if there are none and TLS is not configured, in those without.
- * @throws Error if there are no valid records, or the DNS does not answer in time.
+ * Returns the endpoints from the TLS records, falling back to the plaintext records if TLS is not
+ * configured.
+ * @throws Error if there are no valid records or the DNS lookup times out.
  */
 async function findEndpoints(
   endpoint: string,
@@ -40,8 +41,8 @@ async function findEndpoints(
   const recordOf = (service: string): string =>
     `${service}${name === undefined ? '' : `-${name}`}._tcp.${domain}`;
   const resolver = new Resolver({ timeout: Math.ceil(timeoutMs / 4), tries: 2 });
-  // A resolver starts with the servers of the system, also after `dns.setServers`, which replaces the function
-  // `dns.getServers`, but not a named import of it.
+  // A new resolver uses the system's servers even after `dns.setServers`. That call replaces
+  // `dns.getServers`, so a named import would be stale.
   const servers = dns.getServers();
   if (servers.join() !== resolver.getServers().join()) resolver.setServers(servers);
   const timeout = startTimeout(systemClock, timeoutMs, () => resolver.cancel());

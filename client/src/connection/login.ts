@@ -28,7 +28,7 @@ const retryMs = 500;
  * the user may exist by then.
  */
 const refusedMs = 5_000;
-/** How often a function is asked for other credentials meanwhile. */
+/** How often the credentials callback is polled during that time. */
 const rereadMs = 1_000;
 
 /**
@@ -98,7 +98,10 @@ export class Login {
     this.#loginError = undefined;
   }
 
-  /** Waits after a rejected login until `read` returns other credentials, or `end`. */
+  /**
+   * After a rejected login, polls `read` until it returns different credentials or `end` is
+   * reached.
+   */
   #waitForOthers(read: () => Promise<ClientAuth | undefined>, end: number): void {
     const rejected = JSON.stringify(this.#auth);
     this.#later(Math.min(rereadMs, end - this.#clock.now()), async () => {

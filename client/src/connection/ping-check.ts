@@ -8,9 +8,12 @@ const stepsToPing = 2;
 const stepsToAnswer = 5;
 /** Leaves time to try five other endpoints before the connection attempt times out. */
 const stepsToGreet = 3;
-/** A ping waits behind the requests, so each such amount of them adds a step. */
+/** A ping queues behind requests, so allow an extra step per this many request bytes. */
 const bytesPerStep = 128 * 1024;
-/** Each silence within this time adds {@link stepsToAnswer}, so that clients of a slow cluster stay. */
+/**
+ * Each silence within this window adds {@link stepsToAnswer}, so that clients of a slow cluster
+ * don't keep switching members.
+ */
 const recentMs = 30_000;
 
 interface CallInFlight {
@@ -74,7 +77,7 @@ export class PingCheck {
     this.#isOverdue = false;
   }
 
-  /** Keeps the latest silence from making the client more patient. */
+  /** Prevents the latest silence from extending future timeouts. */
   forgive(): void {
     this.#overdueAt.pop();
   }

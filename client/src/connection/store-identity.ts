@@ -18,10 +18,10 @@ export class StoreIdentity {
   isAhead = false;
   #history: StoreHistory | undefined;
   #formerClusterIds: readonly string[] = [];
-  /** The clusters that another one has replaced for this client, with their history ids. */
+  /** The clusters that this client has seen replaced, with their history ids. */
   readonly #left = new Map<string, string | undefined>();
   readonly #epochs = new SeenEpochs();
-  /** The revision up to which the connection has told the epochs. */
+  /** The revision up to which this connection has reported epochs. */
   epochsUntil = 0;
   readonly #onReplaced: () => void;
 
@@ -47,13 +47,13 @@ export class StoreIdentity {
     // A second restore from an older backup has only an ancestor in common with the first.
     const isRelated = (id: string): boolean =>
       id === known.clusterId || (this.#formerClusterIds.includes(id) && !this.#left.has(clusterId));
-    // A restored store that loses its data has the first cluster id again, with a new history.
+    // A restored store that loses its data reverts to the original cluster id, with a new history.
     const isEmptied = historyId && (this.#left.get(clusterId) ?? historyId) !== historyId;
     if (isEmptied || formerClusterIds.some(isRelated)) return undefined;
     return `the member belongs to cluster ${clusterId}, but this client expects cluster ${known.clusterId}`;
   }
 
-  /** Takes note of a heartbeat, unless it returns a {@link mismatch}. */
+  /** Records a heartbeat, or returns the {@link mismatch} if there is one. */
   check(heartbeat: HeartbeatParams): string | undefined {
     const mismatch = this.mismatch(heartbeat);
     if (mismatch !== undefined) return mismatch;

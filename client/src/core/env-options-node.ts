@@ -13,7 +13,7 @@ import { invalid } from '../errors/errors.ts';
 import type { ClientTls } from '../transport/transport.ts';
 import type { ClientOptions } from './client-options.ts';
 
-/** Fills in the options that are not given from the variables of the process. @throws InvalidError */
+/** Fills in unset options from environment variables. @throws InvalidError */
 export function withVariables(options: ClientOptions): ClientOptions {
   if (!isObject(options)) throw invalid('Client.fromEnv() takes an options object or no arguments');
   const { env } = process;
@@ -36,7 +36,7 @@ function authIn(env: Variables): ClientAuth | undefined {
   return { name, password };
 }
 
-/** Returns a function, because a service runs longer than its certificate is valid. */
+/** Returns a function, because a service can outlive its certificate. */
 function tlsIn(env: Variables): (() => ClientTls) | undefined {
   const [ca, cert, key] = [tlsFileIn(env, 'cacert'), tlsFileIn(env, 'cert'), tlsFileIn(env, 'key')];
   if (cert && !key)
@@ -48,7 +48,7 @@ function tlsIn(env: Variables): (() => ClientTls) | undefined {
     cert: cert && read(cert),
     key: key && read(key),
   });
-  // A wrong path fails at the start, not at the first call.
+  // Make a wrong path fail at startup rather than on the first call.
   readAll();
   return readAll;
 }
@@ -56,7 +56,7 @@ function tlsIn(env: Variables): (() => ClientTls) | undefined {
 function read({ value: file, from }: Given): string {
   try {
     const text = readFileSync(file, 'utf8');
-    // Node would take it for no file, and trust its default authorities.
+    // Node would treat it as unset and trust its default CAs.
     if (text === '') throw new Error('the file is empty');
     return text;
   } catch (error) {

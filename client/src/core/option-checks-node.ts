@@ -1,4 +1,7 @@
-/** The options of a client and of its calls. Pages load none of this, to stay small; members refuse wrong parameters too. */
+/**
+ * Validates client and call options. Browser bundles omit this to stay small, and members reject
+ * invalid parameters anyway.
+ */
 
 import { isObject } from '../base/is-object.ts';
 import type { CallOptions } from '../calls/call.ts';
@@ -31,7 +34,7 @@ const clientRules: OptionRules<ClientOptions> = {
   learnEndpoints: rule.flag,
   waitingCallsMax: amount,
   exactlyOnce: rule.flag,
-  // A message must not show it.
+  // Its value must never appear in an error message.
   auth: true,
   onLoginIgnored: rule.function,
   connection: rule.object,
@@ -64,7 +67,7 @@ export function checkedCloseOptions(options: CloseOptions): CloseOptions {
 
 const callRules: OptionRules<CallOptions> = { timeoutMs: rule.ms, signal: rule.signal };
 
-/** Returns the error for wrong options of a call. */
+/** Returns an error if the call's options are invalid. */
 export function callFault(method: string, options: CallOptions): unknown {
   try {
     checkedValues(method, options, callRules);
@@ -143,7 +146,7 @@ export function checkLeaseRequest(request: LeaseRequest): void {
   checkedOptions('leases.grant()', request, leaseRules);
 }
 
-/** Calls `onLoginIgnored` if the error of a login says that authentication is not enabled. */
+/** Calls `onLoginIgnored` if a login failed because authentication is disabled. */
 export function reportIgnoredLogin({ onLoginIgnored }: ClientOptions, error: unknown): void {
   const code = isObject(error) && isObject(error.data) ? error.data.code : undefined;
   if (code === 'auth_not_enabled') onLoginIgnored?.();

@@ -57,11 +57,13 @@ export class Wire {
   readonly #receiver: Receiver;
   readonly #login: Login | undefined;
   readonly #whenUp = new Set<(closed?: ClosedError) => void>();
-  /** Called when another history has replaced that of the store. */
+  /** Called when the store's history has been replaced. */
   readonly whenReplaced = new Set<() => void>();
   /** The first heartbeat of the latest connection. */
   greeting: Partial<HeartbeatParams> = {};
-  /** Called with each notification `watch.turn`, and without one when the connection is lost. */
+  /**
+   * Called for each `watch.turn` notification, and with no argument when the connection is lost.
+   */
   declare onTurn?: (notice?: Partial<TurnNotice>) => void;
   readonly store = new StoreIdentity(() => {
     this.watcher.replaced();
@@ -259,7 +261,7 @@ export class Wire {
 
   /** Reads the credentials for the next connection. */
   async #prepare(): Promise<ClientTls | undefined> {
-    // Retries of a function that fails at once must not block the event loop.
+    // Retrying a callback that fails immediately must not block the event loop.
     await pause(this.clock, 0);
     await this.#login?.load();
     return this.tls();
@@ -297,8 +299,9 @@ export class Wire {
   }
 
   /**
-   * Reads the member list. If that fails, the endpoints stay the same. A linearizable revision below an earlier one
-   * shows that the store was set back or replaced, also without epochs and history ids.
+   * Reads the member list, keeping the current endpoints on failure. If the linearizable revision
+   * has gone backward, the store was rolled back or replaced; this works even without epochs and
+   * history ids.
    */
   #readMembers(): void {
     const { seenRevision } = this.store;

@@ -20,29 +20,29 @@ import {
   valueIn,
 } from './shape.ts';
 
-/** The values of keys, by their names below the prefix. */
+/** Values by key name, relative to the prefix. */
 export type Values = ReadonlyMap<string, string>;
 
 export interface Assembled {
   readonly document: DocumentObject;
   readonly shape: Shape;
-  /** The values in the document, by the names of their keys. It lacks a `{}` or a `null` whose name is a folder, too. */
+  /** The document's values by key name. Omits any `{}` or `null` whose name is also a folder. */
   readonly placed: ReadonlyMap<string, DocumentValue>;
-  /** The names that are the name of a folder, too, or nested too deeply, so that they have no place in the document. */
+  /** Names left out of the document because they are also folder names or are nested too deeply. */
   readonly displaced: readonly string[];
 }
 
 type MutableObject = Map<string, DocumentValue>;
 
 /**
- * Returns the document that keys make up. Keys that no shape knows come last.
- * @param outer what the shapes of the folders above, or of the defaults, say about these keys.
+ * Assembles keys into a document. Keys that aren't listed in any shape come last.
+ * @param outer the shape inherited from parent folders or from the defaults.
  */
 export function documentOf(values: Values, outer?: Shape): Assembled {
   const shape = wholeShape(values, outer);
   const left = new Map([...values].filter(([name]) => describedFolder(name) === undefined));
   const placed: MutableObject = new Map();
-  /** Moves the values that the shape knows into their place. */
+  /** Places the values that are listed in the shape. */
   const known = (names: DocumentObject, before: string): MutableObject => {
     const object: MutableObject = new Map();
     for (const [name, kind] of names) {
@@ -66,8 +66,9 @@ export function documentOf(values: Values, outer?: Shape): Assembled {
 }
 
 /**
- * Returns the document in which each "/" of a key begins an object, also if an imported name contained it.
- * @param values by their whole keys, with the shapes of the folders above the prefix.
+ * Assembles a document in which every "/" in a key starts a nested object, even if it was part of
+ * an imported name.
+ * @param values keyed by full key, including the parent folders' shapes.
  */
 export function documentByKeys(
   values: Values,
@@ -81,7 +82,7 @@ export function documentByKeys(
   return { document, displaced: placeAll(document, own, new Map()) };
 }
 
-/** Returns the paths that have no place. */
+/** Returns the paths that could not be placed. */
 function placeAll(
   document: MutableObject,
   values: readonly (readonly [string, DocumentValue])[],
@@ -110,12 +111,15 @@ function placeAll(
   return values.flatMap(([path, value]) => (place(path, value) ? [] : [path]));
 }
 
-/** Files have `{}` or `null` for a section that others fill in. */
+/** Files use `{}` or `null` as a placeholder for a section that is filled in elsewhere. */
 function isEmpty(value: DocumentValue): boolean {
   return value === 'null' || (isDocumentObject(value) && value.size === 0);
 }
 
-/** Joins the descriptions of all documents below the prefix. That of an outer folder wins unless it is overridden, but `outer` itself comes last. */
+/**
+ * Merges the shapes of all documents under the prefix. A parent folder's shape wins unless
+ * overridden, but `outer` has the lowest priority.
+ */
 export function wholeShape(values: Values, outer?: Shape): Shape {
   const shapeIn = (folder: string): Shape | undefined => {
     const shape = shapeOf(values.get(folder + shapeName));
@@ -138,7 +142,7 @@ export function wholeShape(values: Values, outer?: Shape): Shape {
   }
   const { indent } = own ?? outer ?? emptyShape;
   const whole = joined(outer, overridden({ indent, names, plainNames: [...plainNames] }, parts));
-  // A section with a shape of its own keeps the place that the document around it gives it.
+  // A section with its own shape keeps its position in the enclosing document.
   const inOrder = (all: DocumentValue, order: DocumentValue, folder: string): DocumentValue => {
     if (!isDocumentObject(all) || !isDocumentObject(order) || values.has(folder + shapeName))
       return all;

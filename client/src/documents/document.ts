@@ -1,32 +1,36 @@
 import type { shapeName as knownToMembers } from '@lockstep/client/protocol';
 import { isNumberWord } from './yaml-scalars.ts';
 
-/** Names that begin with this belong to the command itself. */
+/** Names with this prefix are reserved for the CLI. */
 export const reservedStart = '.lockstep-';
 
 /**
- * The key below a prefix that tells how the other keys make up a document: `{"indent": "  ", "shape": {...}}`. The shape has
- * the names of the document in their order. The value of a name is 1 if it is text, also if it looks like a number, and else 0.
- * A list stands for 0 in a value with {@link Word}s. The field `plainNames` has the names that are such words.
- * With `"overrides": true`, the kinds win over those of the folders above, and `null` leaves the kind to these.
- * With `"flat": true`, the keys are no document.
+ * The name of a folder's *shape* key, which describes how its other keys form a document:
+ * `{"indent": " ", "shape": {...}}`. The shape lists the document's names in order, each with a
+ * *kind*: 1 for a string, even one that looks like a number, and otherwise 0. A list replaces the 0
+ * for a value that contains {@link Word}s, and `plainNames` lists the names that are such words.
+ * With `"overrides": true`, these kinds take precedence over those in parent folders, while `null`
+ * defers to them. With `"flat": true`, the keys don't form a document.
  */
 export const shapeName: typeof knownToMembers = `${reservedStart}document`;
 
-/** Returns the folder, with "/" at its end, whose document the key describes; undefined for other keys. */
+/**
+ * Returns the folder that a shape key describes, with a trailing "/", or undefined for other keys.
+ */
 export function describedFolder(name: string): string | undefined {
   const folder = name.slice(0, -shapeName.length);
   const isShape = name.endsWith(shapeName) && (folder === '' || folder.endsWith('/'));
   return isShape ? folder : undefined;
 }
 
-/** Returns true for the key of a schema, or of another record of the command that is no part of a document. */
+/** Returns true for schema keys and other CLI metadata that is not part of a document. */
 export function isReserved(key: string): boolean {
   return key.startsWith(reservedStart) && describedFolder(key) !== '';
 }
 
 /**
- * A word without quotes that readers of YAML take differently, such as `no` or `0644`. It is written to YAML as it was.
+ * An unquoted word that YAML parsers disagree on, such as `no` or `0644`. It is written back to
+ * YAML verbatim.
  */
 export class Word {
   readonly text: string;
@@ -36,11 +40,14 @@ export class Word {
   }
 }
 
-/** A configuration file as a tree. Other scalars than words are JSON text, so that numbers keep all their digits. */
+/**
+ * A configuration file as a tree. Scalars other than words are kept as JSON text, so that numbers
+ * keep all their digits.
+ */
 export type DocumentValue = string | Word | readonly DocumentValue[] | DocumentObject;
 export type DocumentObject = ReadonlyMap<string, DocumentValue>;
 
-/** Deeper files are refused, and deeper keys have no place in a document. */
+/** More deeply nested files are rejected, and more deeply nested keys are left out of documents. */
 export const depthMax = 256;
 
 /** The content of a file cannot be stored. The message names the line. */
@@ -74,7 +81,10 @@ export function foldersAbove(key: string): string[] {
   return key === '' ? [] : [0, ...ends].map((end) => key.slice(0, end));
 }
 
-/** Adds a missing final slash to a prefix of keys. The empty prefix stands for all keys and stays empty. */
+/**
+ * Adds a trailing slash to a key prefix if needed. The empty prefix, which selects all keys, stays
+ * empty.
+ */
 export function folderPrefix(prefix: string): string {
   return prefix === '' || prefix.endsWith('/') ? prefix : `${prefix}/`;
 }

@@ -21,7 +21,7 @@ export function inexactKeys(
   return keys;
 }
 
-/** The items of a list have the path of the list. */
+/** List items share the list's path. */
 function inexactPaths(value: DocumentValue, names: readonly string[]): string[] {
   if (typeof value === 'string' || value instanceof Word)
     return isInexact(jsonText(value)) ? [names.join('/')] : [];

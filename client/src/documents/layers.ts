@@ -1,4 +1,4 @@
-/** The document of a folder with the folder of its defaults. */
+/** Builds a document by layering a folder over its defaults folder. */
 
 import { shellQuoted } from '../base/shell-quoted.ts';
 import {
@@ -24,18 +24,18 @@ import {
 
 export interface Layer {
   readonly values: Values;
-  /** What the shapes of the folders above say about the keys. */
+  /** The shape inherited from parent folders. */
   readonly outer: Shape | undefined;
 }
 
-/** Of the value `a` and the section `a/b`, the older one keeps its place. */
+/** If the value `a` conflicts with the section `a/b`, the older one wins. */
 export interface AgedLayer extends Layer {
   readonly createRevisionOf: (name: string) => number;
 }
 
 /**
- * Returns why the user may not know the types of a folder, with the grant that cures this. A
- * document at the root is rare, and hidden from nearly all users, so it does not count.
+ * Explains why a folder's types may be hidden from the user, and which permission would fix that. A
+ * root-level document is ignored, because it is rare and hidden from almost everyone.
  */
 export function cureOfDoubt(folder: string, hidden: readonly string[]): string | undefined {
   const keys = hidden.filter(
@@ -54,8 +54,9 @@ export function grantCommand(right: 'read' | 'readwrite', key: string): string {
 }
 
 /**
- * Returns a warning if a folder may be part of a document whose types the user cannot read. Values
- * that were written one at a time are taken to be no part of one, unless a number would change them.
+ * Returns a warning if a folder may be part of a document whose types the user cannot read.
+ * Individually written values are assumed not to be, unless parsing them as numbers would change
+ * them.
  * @param matters selects the names whose types the caller needs.
  */
 export function doubtOfTypes(
@@ -79,20 +80,26 @@ export function doubtOfTypes(
   return `cannot tell whether ${folder}${name} and other values are strings, ${cure}`;
 }
 
-/** A user who cannot read the shape of an import sees only that several keys share a revision. */
+/**
+ * Without access to the shape, the only sign of an import is that several keys share a revision.
+ */
 export function looksImported(revisions: readonly number[]): boolean {
   return new Set(revisions).size < revisions.length;
 }
 
-/** Returns the document of the own keys, in which the defaults have the names that it lacks. Each value keeps its type. */
+/**
+ * Returns the folder's document, with missing names filled in from the defaults. Each value keeps
+ * its type.
+ */
 export function layeredDocument(
   own: AgedLayer,
   defaults: AgedLayer | undefined,
 ): Omit<Assembled, 'placed'> {
   if (defaults === undefined) return documentByAge(own);
   const below = documentByAge(defaults);
-  // An own value that no shape knows has the place of its default, but the type that a schema saw.
-  // Only digits that a number would change stay text, as their default is.
+  // An override that isn't listed in any shape takes its default's position, but keeps the type
+  // that a schema validated. It stays a string, like its default, only if parsing it as a number
+  // would change it.
   const names = changedKinds(below.shape.names, (name, kind) =>
     kind === textKind && isChangedAsNumber(own.values.get(name) ?? '') ? kind : unknownKind,
   );
@@ -127,7 +134,9 @@ function withDefaults(value: DocumentValue, defaults: DocumentValue | undefined)
   return all;
 }
 
-/** Returns the own and the default names that a flat file or a directory has. */
+/**
+ * Returns the folder's own names and the default names to include in a flat file or a directory.
+ */
 export function layeredNames(
   own: Values,
   defaults: Iterable<string>,
@@ -141,8 +150,8 @@ export function layeredNames(
     if (name !== undefined && !own.has(name)) left.add(name);
     if (isDocumentObject(value)) value.forEach(collect);
   };
-  // Each default has its name as its value. A flat file can hold both `a` and `a/b`, so the names
-  // without a place in one document make up the next.
+  // Each default uses its name as its value. A flat file can hold both `a` and `a/b`, so names
+  // displaced from one document go into the next.
   for (let names: readonly string[] = [...defaults], count = 0; names.length !== count; ) {
     const below = documentOf(new Map(names.map((name) => [name, JSON.stringify(name)])));
     collect(withDefaults(above.document, below.document));

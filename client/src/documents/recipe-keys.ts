@@ -1,11 +1,14 @@
-/** The keys in which running programs keep their state. They can lie between settings, and are no part of them. */
+/**
+ * The keys where running programs store their state. They can be mixed in with settings but are not
+ * settings themselves.
+ */
 import type { WireBytes } from '@lockstep/client/protocol';
 
-/** The records of the default fleet, and those beside them; see `FleetKeys`. */
+/** The default fleet's records and their sibling keys; see `FleetKeys`. */
 const ofReboots =
   /^reboot(?:\.(?:history|coordinator|notified|untold))?\/|^reboot\.(?:coordinator\.door|webhook-secret)$/;
 
-/** Returns the name of the job whose record or pause may have this key. */
+/** Returns the job's name if this could be a job's record or pause key. */
 export function jobOfKey(key: WireBytes): string | undefined {
   return typeof key === 'string'
     ? /^(.+)\.(?:last-run|job-pause|once\/runs)$/s.exec(key)?.[1]
@@ -13,8 +16,10 @@ export function jobOfKey(key: WireBytes): string | undefined {
 }
 
 /**
- * Returns true for the last run or the pause of a job, the last start of a command, the limit of a semaphore, and the records of reboots.
- * @param selected the key or the folder that the user has named. A user who names a record, or a folder of the fleet, means it.
+ * Returns true for a job's last run or pause, a command's last start, a semaphore's limit, and
+ * reboot records.
+ * @param selected the key or folder that the user specified. Explicitly selected records and fleet
+ * folders are not filtered out.
  */
 export function isProgramRecord(
   key: WireBytes | undefined,
@@ -24,7 +29,7 @@ export function isProgramRecord(
   if (typeof key !== 'string' || key === selected) return false;
   if (ofReboots.test(key)) return !ofReboots.test(selected);
   if (/.\.(?:job-pause|once\/(?:start|runs))$/s.test(key)) return true;
-  // Settings may have the next two names, too.
+  // Ordinary settings could also use the next two names.
   if (typeof value !== 'string') return false;
   if (key.endsWith('/limit')) return hasFields(value, ['limit', 'declared']);
   return jobOfKey(key) !== undefined && hasFields(value, ['number', 'startedAt']);
@@ -32,13 +37,13 @@ export function isProgramRecord(
 
 /** Only a fleet has such keys. They sort before its other keys, and begin with its name. */
 const fleetMark = /^(.+)\.(?:history\/\d{15}-[^/]+|coordinator\.door)$/s;
-/** What follows the name of a fleet in the keys of its records. */
+/** The part of a record's key after the fleet name. */
 const afterFleet =
   /^(?:\.(?:history|notified|untold)\/|\.(?:coordinator\.door|webhook-secret)$|\/(?:fleet|guard|store)$|\/(?:groups|hosts|alive|now|pauses|paces|conditions|breakers|failures)\/)/;
 
 /**
- * Returns a function like {@link isProgramRecord} that also knows fleets with other names. It must
- * get the keys in their order.
+ * Returns a predicate like {@link isProgramRecord} that also recognizes fleets with custom names.
+ * Call it in key order.
  */
 export function recordFilter(
   selected: string,

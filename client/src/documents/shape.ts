@@ -1,4 +1,6 @@
-/** The description of a document: the order of its names, and the kind of each value. See `shapeName`. */
+/**
+ * A shape describes a document: the order of its names and the kind of each value. See `shapeName`.
+ */
 import {
   type DocumentObject,
   type DocumentValue,
@@ -10,15 +12,20 @@ import { strictJson } from './strict-json.ts';
 import { isNumberWord, isWord } from './yaml-scalars.ts';
 
 /**
- * How the text of a key is read: `1` as text, and `0` as JSON if it is JSON. With a list, it is read as with `0`, but a scalar in
- * the form of a {@link Word} is one. The list has the positions, among such scalars, of those that had quotes or a tag.
+ * How a key's text is parsed: `1` as a string, and `0` as JSON if it is valid JSON. A list works
+ * like `0`, except that scalars that look like a {@link Word} are read as one. The list holds the
+ * positions, among those scalars, of any that were quoted or tagged.
  *
- * A kind never holds a value: other users may read the shape, and it outlives a value that is erased.
+ * A kind never contains a value, because other users may be able to read the shape, and it outlives
+ * erased values.
  */
 export type Kind = string | readonly DocumentValue[];
 export const textKind = '1';
 export const jsonKind = '0';
-/** Stands in place of a kind that the writer could not know. The name has its place, and other shapes give it its kind. */
+/**
+ * A placeholder for a kind that the writer couldn't determine. It fixes the name's position and
+ * leaves the kind to other shapes.
+ */
 export const unknownKind = 'null';
 
 export interface Shape {
@@ -26,15 +33,22 @@ export interface Shape {
   /** The leaves are kinds. */
   readonly names: DocumentObject;
   readonly plainNames: readonly string[];
-  /** True if its writer could not correct the shapes above, so that its kinds win over theirs. */
+  /**
+   * True if the writer couldn't update the parent shapes, so this shape's kinds take precedence.
+   */
   readonly overrides?: boolean | undefined;
-  /** True if it only gives types to keys that come from no document, which `lockstep files` goes on writing as a flat list. */
+  /**
+   * True if it only assigns types to keys that aren't part of a document. `lockstep files` still
+   * writes those as a flat list.
+   */
   readonly isFlat?: boolean | undefined;
 }
 
 export const emptyShape: Shape = { indent: '  ', names: new Map(), plainNames: [] };
 
-/** Returns undefined for an invalid description. The document then has the order of its keys. */
+/**
+ * Returns undefined if the shape is invalid, in which case the document falls back to key order.
+ */
 export function shapeOf(text: string | undefined): Shape | undefined {
   const parsed = text === undefined ? undefined : strictJson(text);
   if (parsed === undefined || !isDocumentObject(parsed)) return undefined;
@@ -71,7 +85,7 @@ export function shapeText({ indent, names, plainNames, overrides, isFlat }: Shap
   return jsonText(fields);
 }
 
-/** Whoever may write a shape must not get other text than a scalar into a file. */
+/** Write access to a shape must not allow injecting anything but a scalar into a file. */
 function wordsIn(list: DocumentValue | undefined): string[] {
   if (!Array.isArray(list)) return [];
   return list
@@ -84,7 +98,7 @@ export function stringIn(value: DocumentValue): string | undefined {
   return typeof value === 'string' && value.startsWith('"') ? JSON.parse(value) : undefined;
 }
 
-/** Returns the text of the key for a value. */
+/** Returns the text to store for a value. */
 export function storedText(value: DocumentValue): string {
   return value instanceof Word ? value.text : (stringIn(value) ?? jsonText(value));
 }
@@ -101,7 +115,7 @@ export function kindOf(value: DocumentValue): Kind {
   return count === quoted.length ? jsonKind : quoted;
 }
 
-/** Returns the value that the text of a key stands for. */
+/** Parses a key's stored text according to its kind. */
 export function valueIn(text: string, kind: Kind = jsonKind): DocumentValue {
   const value = (kind === textKind ? undefined : strictJson(text)) ?? JSON.stringify(text);
   if (typeof kind === 'string') return value;
@@ -114,7 +128,7 @@ export function valueIn(text: string, kind: Kind = jsonKind): DocumentValue {
   });
 }
 
-/** Returns true if the text stands for a string with each kind. */
+/** Returns true if the text parses as a string regardless of its kind. */
 export function isAlwaysText(text: string): boolean {
   return isSame(valueIn(text, textKind), valueIn(text, []));
 }
@@ -135,7 +149,7 @@ function mapScalars(
   return new Map([...value].map(([name, item]) => [name, mapScalars(item, change)]));
 }
 
-/** Returns whether two values are equal, also in the order of their names and in their words. */
+/** Returns whether two values are equal, including name order and unquoted words. */
 export function isSame(one: DocumentValue, other: DocumentValue): boolean {
   const marked = (value: DocumentValue): string =>
     jsonText(mapScalars(value, (each) => (each instanceof Word ? `~${each.text}` : each)));
@@ -149,7 +163,7 @@ export function typeOf(value: DocumentValue): string {
   return value === 'null' ? 'null' : /^[tf]/.test(value) ? 'boolean' : 'number';
 }
 
-/** Returns the known kinds by the names of their keys. */
+/** Returns the known kinds by key name. */
 export function kindsIn({ names }: Pick<Shape, 'names'>): Map<string, Kind> {
   const kinds = new Map<string, Kind>();
   changedKinds(names, (path, kind) => {
@@ -177,8 +191,8 @@ export function changedKinds(
 }
 
 /**
- * Returns a shape without the names of deleted keys, which must not hide what another shape says.
- * Sections keep their places.
+ * Removes deleted keys from a shape, so that they can't shadow another shape's entries. Sections
+ * keep their positions.
  */
 export function living(shape: Shape, exists: (name: string) => boolean): Shape {
   const kept = (names: DocumentObject, before: string): DocumentObject => {
@@ -222,7 +236,10 @@ function partOf(shape: Shape, folder: string): Shape | undefined {
   return names.size === 0 ? undefined : { ...shape, names };
 }
 
-/** Returns what shapes above a folder say about it; undefined if they do not know it. @param above by their folders. */
+/**
+ * Returns the shape that a folder inherits, or undefined if no parent describes it. @param above
+ * parent shapes by folder.
+ */
 export function describedBy(above: ReadonlyMap<string, Shape>, prefix: string): Shape | undefined {
   const parts = [...above].flatMap(
     ([folder, shape]) => partOf(shape, prefix.slice(folder.length)) ?? [],
@@ -231,14 +248,14 @@ export function describedBy(above: ReadonlyMap<string, Shape>, prefix: string): 
   return whole && overridden(whole, parts);
 }
 
-/** Gives a shape the kinds of those parts that override it. @param parts the outermost first. */
+/** Applies the kinds from those parts that override the shape. @param parts outermost first. */
 export function overridden(whole: Shape, parts: readonly Shape[]): Shape {
   const kinds = new Map(parts.flatMap((part) => (part.overrides ? [...kindsIn(part)] : [])));
   if (kinds.size === 0) return whole;
   return { ...whole, names: changedKinds(whole.names, (path, kind) => kinds.get(path) ?? kind) };
 }
 
-/** Returns the objects that lead to a value with a path such as `db/port`. */
+/** Wraps a value in nested objects along a path such as `db/port`. */
 export function nested(path: string, value: DocumentValue): DocumentObject {
   const [name = '', ...outer] = path.split('/').reverse();
   return outer.reduce(
@@ -265,7 +282,7 @@ function joinedNames(old: DocumentObject, recent: DocumentObject): DocumentObjec
   return addNames(new Map(recent), old);
 }
 
-/** Adds the names and kinds that `all` lacks. Copies the objects below it that it changes. */
+/** Adds the names and kinds missing from `all`, copying any nested objects that it modifies. */
 export function addNames(
   all: Map<string, DocumentValue>,
   more: DocumentObject,

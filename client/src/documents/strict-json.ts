@@ -1,11 +1,11 @@
 import { type DocumentValue, depthMax } from './document.ts';
 
 /**
- * Returns the value of a key that is exactly one JSON value, with all digits of its numbers and the order of its names. Returns
- * undefined for other text, for a repeated name, and for a value that is nested too deeply.
+ * Parses exactly one JSON value, preserving all digits and the order of names. Returns undefined
+ * for invalid JSON, duplicate names or excessive nesting.
  */
 export function strictJson(text: string): DocumentValue | undefined {
-  // Most values of a configuration are words.
+  // Fast path: most configuration values are plain text.
   if (!/^\s*(?:["[{\d-]|true|false|null)/.test(text)) return undefined;
   try {
     JSON.parse(text);

@@ -1,6 +1,6 @@
-/** The scalars without quotes that YAML 1.1 and 1.2 read differently. */
+/** The unquoted scalars that YAML 1.1 and 1.2 parse differently. */
 
-/** The types of YAML 1.1 that a scalar gets by its form, except for those that YAML 1.2 shares. */
+/** Patterns for the implicit scalar types in YAML 1.1 that YAML 1.2 doesn't share. */
 const typedInOldYaml = [
   /^(?:[yYnN]|[Yy]es|YES|[Nn]o|NO|[Oo]n|ON|[Oo]ff|OFF)$/,
   /^[-+]?(?:0b[01_]+|0x[\da-fA-F_]+)$/,
@@ -18,19 +18,22 @@ function isLikeHash(text: string): boolean {
   return text.length >= 7 && /^\d+e\d+$/.test(text);
 }
 
-/** Returns true for a number of JSON that is text in YAML 1.1, where an exponent needs a sign, and a dot before it: `1e-05`. */
+/**
+ * Returns true for a JSON number such as `1e-05` that is a string in YAML 1.1, where an exponent
+ * needs a sign and a decimal point.
+ */
 export function isTextInOldYaml(json: string): boolean {
   return isJsonNumber(json) && /e/i.test(json) && !/\.\d+e[-+]/i.test(json);
 }
 
-/** Returns true for a word that is a number in JSON. All other words are text there. */
+/** Returns true for a word that is a JSON number. All other words become JSON strings. */
 export function isNumberWord(text: string): boolean {
   return isTextInOldYaml(text) && !isLikeHash(text);
 }
 
 /**
- * Returns whether YAML 1.1 and 1.2 read this text without quotes differently, or as a number that loses its zeros or its plus:
- * `no`, `0644`, `22:22`, `2024-01-01`, `+4930123`.
+ * Returns whether YAML 1.1 and 1.2 parse this unquoted text differently, or as a number that loses
+ * its zeros or plus sign: `no`, `0644`, `22:22`, `2024-01-01`, `+4930123`.
  */
 export function isWord(text: string): boolean {
   if (isLikeHash(text) || /^0o[0-7]+$/.test(text)) return true;

@@ -12,10 +12,13 @@ import { endWork, withCommandFound } from './orphan-processes-node.ts';
 
 /** A supervisor may wait for the guardian before it restarts the holder. */
 const patienceMs = 5_000;
-/** The next member is asked after this time, because a frozen member does not refuse. */
+/** The delay before also trying the next member, because a frozen member never returns an error. */
 const nextMemberMs = 150;
 
-/** Reads orders to the end of standard input, ends the work, revokes the leases, and exits. */
+/**
+ * Reads instructions until standard input closes, ends the holder's work, revokes its leases, and
+ * exits.
+ */
 export async function actAfterDeath(): Promise<never> {
   const orders = parseOrders(await text(process.stdin));
   if (orders === undefined) process.exit(0);
@@ -35,7 +38,7 @@ async function untilWorkHasEnded(orders: Orders): Promise<void> {
   const known = { ...orders, work: await withCommandFound(orders) };
   let survivor: string | undefined = 'its work';
   const isAlive = async (): Promise<boolean> => {
-    // One look can miss a process that forks and exits meanwhile.
+    // A single scan can miss a process that forks and exits while it runs.
     survivor = (await endWork(known)) ?? (await endWork(known));
     return survivor !== undefined;
   };
@@ -50,7 +53,7 @@ async function revokeAll({ endpoints, credentials, leases }: Orders): Promise<vo
     const attempts = clients.map(async (client, at) => {
       await sleep(at * nextMemberMs);
       try {
-        // A second revocation does no harm, so the call may be retried like a read.
+        // Revoking is idempotent, so the call can be retried like a read.
         await wireOf(client).requests.call('lease.revoke', { id }, {}, false);
       } catch (error) {
         if (!(error instanceof LeaseNotFoundError)) throw error;

@@ -1,4 +1,4 @@
-/** The program that the guardian of a library user runs. */
+/** The guardian's entry point when Lockstep is used as a library. */
 import { actAfterDeath } from './after-death-node.ts';
 
 void actAfterDeath();

@@ -66,7 +66,9 @@ export class Guardian {
     };
   }
 
-  /** Resolves when the guardian knows what must end with this process. @throws InvalidError. */
+  /**
+   * Resolves once the guardian knows which work must end with this process. @throws InvalidError.
+   */
   async setWork(work: Work): Promise<void> {
     const group = work.kind === 'command' ? work.pid : 0;
     checkTold(await this.#process.tell({ group, work, endpoints: this.#wire.endpoints }));
@@ -94,7 +96,7 @@ export class Guardian {
     checkTold(await this.#process.tell({ holder, credentials, endpoints, leases }));
   }
 
-  /** The client learns of other members, and certificates and passwords change. */
+  /** Refreshes periodically, because the client discovers members and its credentials rotate. */
   #refreshLater(round: number): void {
     const refresh = (): void => {
       this.#refreshLater(round + 1);
@@ -117,9 +119,12 @@ function asText({ ca, cert, key, serverName }: ClientTls): ClientTls {
   return { ca: text(ca), cert: text(cert), key: text(key), serverName };
 }
 
-/** @throws InvalidError if the guardian could not run after the death, when nobody can be told. */
+/**
+ * @throws InvalidError if the guardian would fail to run after the holder dies, when it is too late
+ * to report.
+ */
 function programFile(): string {
-  // A new process of Deno would lack the permissions of this one.
+  // A new Deno process would not inherit this one's permissions.
   if ('Deno' in globalThis) throw invalid('releaseOnDeath requires Node');
   // Undefined in a CommonJS bundle.
   const url: string | undefined = import.meta.url;

@@ -1,4 +1,7 @@
-/** The process that outlives a holder. It is a shell, which starts Node only after the death. */
+/**
+ * The guardian process, which outlives a lock holder. It is a shell that starts Node only once the
+ * holder has died.
+ */
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { guardianArgument } from '../base/guardian-argument.ts';
@@ -7,11 +10,12 @@ import { type Orders, orderNames } from './messages-node.ts';
 const shell = '/bin/sh';
 
 /**
- * Reads orders until the kernel closes the holder's end of the pipe.
- * - Signals are ignored, not trapped, because a trap would end `read` too.
- * - Node does not inherit that, and systemd sends SIGTERM when the holder has died: so it retries.
- * - `printf` is built in, so passwords appear in no list of processes.
- * - Node gets no terminal, whose modes it would reset at its exit.
+ * Reads instructions until the kernel closes the holder's end of the pipe.
+ * - Signals are ignored rather than trapped, because a trap would interrupt `read`.
+ * - Node doesn't inherit that, and systemd sends SIGTERM when the holder dies, so the script
+ *   retries.
+ * - `printf` is a builtin, so passwords never show up in the process list.
+ * - Node gets no terminal, because it would reset the terminal modes on exit.
  */
 const script = `# guardian
 trap '' HUP INT QUIT TERM USR1 USR2 PIPE
@@ -25,12 +29,12 @@ for attempt in 1 2 3; do
 done
 [ -z "$said" ] || printf '%s\\n' "$said" >&2`;
 
-/** Keeps a guardian running with the latest orders. Does not keep this process alive. */
+/** Keeps a guardian running with the latest instructions. Does not keep this process alive. */
 export class GuardianProcess {
   readonly #file: string | undefined;
   readonly #lines = new Map<string, string>();
   #child: ChildProcess;
-  /** Resolves when the orders so far are in the pipe, or with the reason why they are not. */
+  /** Resolves once all instructions so far are in the pipe, or with the error that prevented it. */
   #written: Promise<Error | undefined> = Promise.resolve(undefined);
 
   /** @param file the program for Node; undefined if the executable contains it. */
@@ -39,7 +43,7 @@ export class GuardianProcess {
     this.#child = this.#start();
   }
 
-  /** Resolves when the orders would outlive this process, or else with an error. */
+  /** Resolves once the instructions would survive this process's death, or with an error. */
   tell(orders: Partial<Omit<Orders, 'pids'>>): Promise<Error | undefined> {
     let text = '';
     for (const [name, value] of Object.entries(orders)) {

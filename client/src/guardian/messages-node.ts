@@ -1,11 +1,17 @@
-/** What a holder tells its guardian: lines `NAME JSON`, of which the last of each name counts. */
+/**
+ * A holder's instructions to its guardian: `NAME JSON` lines, where the last line for each name
+ * wins.
+ */
 
 import type { ClientAuth } from '../connection/login.ts';
 import type { ListedProcess } from '../runtime/process-table-node.ts';
 import type { GuardedLease } from '../session/lease-guard.ts';
 import type { ClientTls } from '../transport/transport.ts';
 
-/** What works besides the holder. `variable` is a `NAME=value` that only the command has. */
+/**
+ * The processes that work on the holder's behalf. `variable` is a `NAME=value` unique to the
+ * command's environment.
+ */
 export type Work =
   | { readonly kind: 'nothing' }
   | { readonly kind: 'children' }
@@ -14,7 +20,7 @@ export type Work =
 
 export interface Orders {
   readonly pids: { readonly holder: number; readonly guardian: number };
-  /** Null on a system that lists no processes. */
+  /** Null if processes cannot be listed on this system. */
   readonly holder: ListedProcess | null;
   readonly work: Work;
   /** The process group that the shell kills, or 0. The shell cannot read it from `work`. */
@@ -37,7 +43,7 @@ export const orderNames: readonly (keyof Orders)[] = [
   'leases',
 ];
 
-/** Returns undefined if the holder died before it had given all orders. */
+/** Returns undefined if the holder died before sending all instructions. */
 export function parseOrders(text: string): Orders | undefined {
   // The holder may have died in the middle of the last line.
   const lines = text.split('\n').slice(0, -1);

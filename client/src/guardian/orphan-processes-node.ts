@@ -1,4 +1,7 @@
-/** Proves that a holder and its work have ended. The pipe also closes if only a thread ends. */
+/**
+ * Verifies that a holder and its work have ended. A closed pipe isn't enough, since it also closes
+ * when just a thread exits.
+ */
 import {
   hasVariable,
   type ListedProcess,
@@ -7,21 +10,23 @@ import {
 } from '../runtime/process-table-node.ts';
 import type { Orders, Work } from './messages-node.ts';
 
-/** Finds a command whose holder died before it could tell the id. */
+/** Finds a command whose holder died before reporting its PID. */
 export async function withCommandFound({ work, holder }: Orders): Promise<Work> {
   if (work.kind !== 'starting command') return work;
   const first = await oldestWith(work.variable, (await processesSince(holder)) ?? []);
   return first ? { kind: 'command', variable: work.variable, pid: first.session } : work;
 }
 
-/** Kills what is left of a command. Returns what may still work, or undefined if nothing does. */
+/**
+ * Kills a command's remaining processes. Describes what may still be running, or returns undefined.
+ */
 export async function endWork(orders: Orders): Promise<string | undefined> {
   const { pids, holder, work } = orders;
   const group = work.kind === 'command' ? sendSignal(-work.pid, 'SIGKILL') : 'gone';
   const all = await processesSince(holder);
   const survivor = all && (await survivorOf(orders, all));
   if (survivor !== undefined) return `its process ${survivor.pid}`;
-  // Only the list tells a zombie from a living process.
+  // Only the process list can distinguish a zombie from a live process.
   const mayLive = (answer: typeof group): boolean =>
     answer === 'refused' || (answer === 'sent' && all === undefined);
   if (work.kind === 'starting command' || mayLive(group)) return 'its command';

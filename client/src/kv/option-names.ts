@@ -1,4 +1,7 @@
-/** The names of the options of calls on keys. A page checks them too, because a member never sees a name that is dropped. */
+/**
+ * The valid option names for key operations. Browsers check them too, because unknown options are
+ * dropped before a member sees them.
+ */
 
 import type { CallOptions } from '../calls/call.ts';
 import { checkOptionNames } from '../options/option-warnings.ts';
@@ -71,8 +74,9 @@ const hints = {
 };
 
 /**
- * Warns once of each option that a call would ignore, also of one that stands in its selector.
- * @throws InvalidError for a condition in the selector.
+ * Warns once about each option that a call would ignore, including options misplaced in its
+ * selector.
+ * @throws InvalidError if the selector contains a condition.
  */
 export function checkKeyOptions(what: keyof typeof known, options: object, keys?: Selector): void {
   checkOptionNames(what, options, known[what], hints);

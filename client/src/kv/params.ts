@@ -22,7 +22,7 @@ import type {
   RangeReply,
 } from './options.ts';
 
-/** Has each field, also if it is undefined, so that the compiler finds a list without a new field. */
+/** Requires every field, even if undefined, so that the compiler catches a forgotten new field. */
 type Whole<Params> = { readonly [Name in keyof Required<Params>]: Params[Name] };
 
 export function putParams(
@@ -71,7 +71,9 @@ export function deleteParams(selector: Selector, options: DeleteOptions): Delete
   return Object.assign(wireSelector(selector), given(options, ['prevKv']));
 }
 
-/** @throws InvalidError if the options of a write have a condition that its request cannot hold. */
+/**
+ * @throws InvalidError if a write's options include a condition that its request cannot express.
+ */
 export function refuseCondition(options: object): void {
   if ((options as { readonly ifRevision?: unknown }).ifRevision !== undefined)
     throw invalid('only put, update and delete accept ifRevision; in a transaction, use compare');
@@ -92,8 +94,7 @@ export function given<Options extends object, const Name extends keyof Options>(
 }
 
 /**
- * The replies are the results themselves, with key-value pairs in the client's form: a copy would take longer than all the
- * rest.
+ * Converts the result to a reply in place, because copying it would cost more than everything else.
  */
 export function putReply<Result extends Omit<PutResult, 'header'>>(
   result: Result,

@@ -158,7 +158,7 @@ function get(
   );
 }
 
-/** The transaction has run, so only the use of the missing pair fails. */
+/** The transaction did run, so throw only when the missing pair is accessed. */
 function omitted(revision: number): GetOutcome {
   return {
     revision,

@@ -1,4 +1,4 @@
-/** Follows a folder and the folder of its defaults, with the shapes above them that the user may read. */
+/** Watches a folder, its defaults folder, and the parent shapes that the user can read. */
 
 import { bytesFromWire } from '@lockstep/client/protocol';
 import { type CacheOwner, type LiveCache, type StartedCache, startCache } from '../cache/cache.ts';
@@ -17,15 +17,18 @@ type WatchOptions = CallOptions &
   Pick<CacheOwner<KeyValue>, 'report' | 'beforeChanges'>;
 type Folders = readonly [prefix: string, defaults?: string | undefined];
 
-/** The store does not announce a grant. */
+/** Polling is necessary because the store doesn't announce new permissions. */
 const askAgainMs = 5_000;
 
 export interface FollowedFolders {
-  /** Has the keys of the folders, and the shapes above them that the user may read. */
+  /** Holds the folders' keys and the parent shapes that the user can read. */
   readonly cache: LiveCache;
   /** The keys of the shapes that the user may not read now. */
   readonly hidden: readonly string[];
-  /** The hidden shapes that the user could read before. A narrower role must not change a value. */
+  /**
+   * Hidden shapes that the user used to be able to read. Losing a permission must not change a
+   * value.
+   */
   readonly formerShapes?: ReadonlyMap<string, KeyValue> | undefined;
 }
 
@@ -40,7 +43,7 @@ export async function followFolders(
   return followed;
 }
 
-/** One watch has values and shapes, so that a value and its type change together. */
+/** A single watch covers values and shapes, so that a value and its type change together. */
 class FolderWatch implements FollowedFolders {
   readonly formerShapes = new Map<string, KeyValue>();
   readonly #client: Client;
@@ -86,7 +89,10 @@ class FolderWatch implements FollowedFolders {
     return [...this.#folders, ...this.#shapes.filter((key) => !this.#hidden.includes(key))];
   }
 
-  /** Asks for a grant from time to time, but only while the cache is current: a closed cache is stale too. */
+  /**
+   * Polls for new permissions, but only while the cache is up to date. A closed cache counts as
+   * stale.
+   */
   #onChange(): void {
     if (this.cache.isStale) {
       this.#cancelAsking?.();
@@ -103,15 +109,18 @@ class FolderWatch implements FollowedFolders {
     });
   }
 
-  /** Lets the watch follow the shapes that the user may read now. Resolves with true if another attempt of the watch may succeed. */
+  /**
+   * Updates the watch to cover the shapes that the user can now read. Resolves to true if retrying
+   * the watch may succeed.
+   */
   async #askForRights(): Promise<boolean> {
     const before = this.#hidden;
     try {
       const denied = await deniedAmong(this.#client, [...this.#shapes, ...this.#folders]);
       const hidden = denied.filter((key) => typeof key === 'string');
-      // Without the right to the folder, the next grant may include the shapes.
+      // The folder itself is denied, and whatever grants access to it may cover the shapes too.
       if (hidden.length < denied.length) return false;
-      // The answer to an earlier question may have come meanwhile.
+      // An earlier check may have completed in the meantime.
       if (`${hidden}` === `${this.#hidden}`) return before !== this.#hidden;
       for (const key of hidden) {
         const kv = this.cache.get(key);
@@ -143,7 +152,10 @@ export async function deniedAmong<Key extends string | { readonly prefix: string
   return (await Promise.all(denied)).flat();
 }
 
-/** Returns what the shapes of the folders above say about a folder. @param others count where the cache lacks their key. */
+/**
+ * Returns the shape that a folder inherits from its parents. @param others fallbacks for keys
+ * missing from the cache.
+ */
 export function outerIn(
   cache: LiveCache,
   folder: string,
@@ -158,7 +170,7 @@ export function outerIn(
   return outerShape(new Map(above), folder, (key) => get(key) !== undefined);
 }
 
-/** Returns the keys of a folder in their order, without schemas and the records of programs. */
+/** Returns a folder's keys in order, excluding schemas and programs' state records. */
 export function settingsIn(cache: LiveCache, folder: string): KeyValue[] {
   return settingsAmong(cache.entries(), folder);
 }

@@ -48,11 +48,11 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
   readonly #cache: LiveCache;
   readonly #lost: LostKeys;
   readonly #clock: Clock;
-  /** The folder, and that of the defaults. */
+  /** The folder and its defaults folder. */
   readonly #folders: readonly string[];
-  /** What the warnings of the present document are about, so that each is given once. */
+  /** The current document's problems, tracked so that each is warned about only once. */
   #troubles: ReadonlySet<string> = new Set();
-  /** The keys with numbers that JavaScript cannot hold, which have had their warning. */
+  /** Keys already warned about for holding numbers that JavaScript cannot represent exactly. */
   #inexact: ReadonlySet<string> = new Set();
   #content: Content<Value> | undefined;
   #isOutdated = true;
@@ -220,7 +220,7 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     return {
       values,
       outer: outerIn(this.#cache, folder, others),
-      // A lost key gives way to any key that exists.
+      // An existing key always wins over a lost one.
       createRevisionOf: (name) =>
         this.#cache.get(folder + name)?.createRevision ??
         2 ** 52 + (lost.get(folder + name)?.createRevision ?? 0),

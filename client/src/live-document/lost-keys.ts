@@ -38,9 +38,9 @@ export class LostKeys {
     if (isFirst) {
       const all = [...this.#keys.values(), ...(followed?.cache.entries() ?? [])];
       const [was, is] = [this.#history?.historyId, history?.historyId];
-      // A new store may tell its id only with a later heartbeat.
+      // A new store may not report its id until a later heartbeat.
       const isNewStore = was !== undefined && was !== is;
-      // A store without such ids shows its loss by an empty folder.
+      // If the store has no history ids, an empty folder is the sign of data loss.
       const isEmptied = (folder: string): boolean =>
         valuesAmong(all, folder).length > 0 && valuesAmong(puts, folder).length === 0;
       const isLoss = isNewStore || this.#folders.some(isEmptied);
@@ -62,7 +62,7 @@ export class LostKeys {
     this.#history = history;
   }
 
-  /** Returns the folder, or those of its subfolders, that these writes have imported. */
+  /** Returns the folder or subfolders that these writes imported. */
   #importedParts(folder: string, puts: readonly KeyValue[], hidden: readonly string[]): string[] {
     if (hidden.length > 0 && looksImported(valuesAmong(puts, folder).map((kv) => kv.modRevision)))
       return [folder];

@@ -1,4 +1,4 @@
-/** The one check of options. Each function that takes options describes them in a table of rules. */
+/** Shared option validation. Each function that takes options describes them in a rule table. */
 import { isObject } from '../base/is-object.ts';
 import { invalid } from '../errors/errors.ts';
 import { checkOptionNames, warnOnce } from './option-warnings.ts';
@@ -7,7 +7,10 @@ export interface OptionRule {
   /** Completes the sentence "it must be". */
   readonly must: string;
   accepts(value: unknown): boolean;
-  /** Converts a value of another type with which version 1.0 worked correctly. Returns undefined for all others. */
+  /**
+   * Coerces a wrongly typed value that happened to work in 1.0. Returns undefined for anything
+   * else.
+   */
   readonly convert?: ((value: unknown) => unknown) | undefined;
   readonly isRequired?: true | undefined;
 }
@@ -71,7 +74,7 @@ export const rule = {
     return { must, accepts: (value) => words.includes(value as string) };
   },
   required: (given: OptionRule): OptionRule => ({ ...given, isRequired: true }),
-  /** For a number that version 1.0 also took as text, such as a variable of the environment. */
+  /** For numbers that 1.0 also accepted as strings, such as from an environment variable. */
   orText: (given: OptionRule): OptionRule => ({
     ...given,
     convert: (value) =>
@@ -80,10 +83,10 @@ export const rule = {
 } as const;
 
 /**
- * Returns the options with values of the stated types; the same object if they have them. `null` counts as omitted. Warns once
- * of an unknown name.
- * @param what the function, for messages: `acquire()`.
- * @throws InvalidError with the name of an option that is wrong or missing.
+ * Validates the options and coerces them to the declared types, returning the same object if
+ * nothing changes. `null` counts as omitted. Warns once about each unknown name.
+ * @param what the function's name for messages, such as `acquire()`.
+ * @throws InvalidError naming the invalid or missing option.
  */
 export function checkedOptions<Options extends object>(
   what: string,

@@ -63,7 +63,7 @@ export function currentValue<Value extends object>(
     const call = async (): Promise<Value> => option();
     call().then(
       (value) => {
-        // Without an object, a client with TLS would connect without it.
+        // Otherwise, a client configured for TLS would connect in plaintext.
         if (!isObject(value)) return fail('must return an object');
         const at = clock.now();
         if (waiting.has(succeed)) succeed(value);

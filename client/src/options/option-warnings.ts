@@ -2,7 +2,7 @@ import { nearest } from '@lockstep/client/protocol';
 
 const warned = new Set<string>();
 
-/** Emits a warning of the process, or in a browser writes it to the console. */
+/** Emits a process warning, or logs to the console in a browser. */
 export function warn(error: unknown): void {
   const text = error instanceof Error ? error : String(error);
   if (globalThis.process?.emitWarning === undefined) console.warn(text);
@@ -16,8 +16,8 @@ export function warnOnce(id: string, text: string): void {
 }
 
 /**
- * Emits one warning for each unknown option, or for options that are no object.
- * @param hints the right way, for names that users of other stores expect.
+ * Warns once about each unknown option, or if the options are not an object.
+ * @param hints what to use instead of option names familiar from other stores.
  */
 export function checkOptionNames(
   what: string,

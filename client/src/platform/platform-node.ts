@@ -19,8 +19,9 @@ acceptErrorsOfOtherCopies();
 startDebugLog();
 
 /**
- * The connection of each client, shared by all copies of this package in the process, so that a recipe accepts a
- * client of another copy. The number is that of the class `Wire`: increase it with an incompatible change.
+ * Each client's connection, shared by all copies of this package in the process so that a recipe
+ * accepts a client from another copy. The number is the version of the `Wire` class: increment it
+ * for incompatible changes.
  */
 export const connections: WeakMap<object, unknown> = shared('connections 2', () => new WeakMap());
 
@@ -48,7 +49,7 @@ export const httpGet: HttpGet = async (url, options) =>
 
 let ownName: string | undefined;
 
-/** Returns the host and the id of this process, for people who look at its locks. */
+/** Returns this process's hostname and PID, to identify it as a lock holder. */
 export function processName(): string {
   ownName ??= `${isPermitted({ name: 'sys', kind: 'hostname' }) ? hostname() : 'unknown host'} pid ${process.pid}`;
   return ownName;

@@ -13,9 +13,9 @@ export interface Platform {
   dial(): Promise<Dial>;
   /** How long the runtime may hold back a new connection after many have failed. */
   readonly dialDelayMsMax: number;
-  /** Stops a service at a signal, and then ends the process. Undefined in browsers. */
+  /** Shuts a service down on a signal, then exits the process. Undefined in browsers. */
   readonly onStopSignal?: (service: Service) => void;
-  /** Has a lease revoked when this process dies. Undefined in browsers. */
+  /** Arranges for a lease to be revoked when this process dies. Undefined in browsers. */
   readonly guard?: (client: Client, lease: GuardedLease) => Promise<Guard>;
   /** Starts a lease renewer in a thread. Undefined if the runtime has no worker threads. */
   readonly startRenewer?: (

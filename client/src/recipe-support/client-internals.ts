@@ -1,4 +1,4 @@
-/** Parts of the client for recipes. The channels do nothing in browsers. */
+/** Client internals used by the recipes. The channels are no-ops in browsers. */
 
 import * as platform from '#platform';
 import { isObject } from '../base/is-object.ts';
@@ -45,12 +45,15 @@ export const taskChannels: TracingChannels = platform.taskChannels;
  */
 export const inBackground: <Result>(work: () => Result) => Result = platform.inBackground;
 
-/** Returns the host and the id of this process, for people who look at its locks. */
+/** Returns this process's hostname and PID, to identify it as a lock holder. */
 export function processName(): string {
   return platform.processName();
 }
 
-/** Returns what tells the client's store from one that was restored from a backup; undefined before the first connection. */
+/**
+ * Returns the store's history identity, which changes after a restore. Undefined before the first
+ * connection.
+ */
 export function historyOf(client: Client): Readonly<StoreHistory> | undefined {
   return wireOf(client).store.history;
 }
@@ -79,36 +82,37 @@ export function hasDrainTime(client: Client): boolean {
   return life.awaitsLocks(wireOf(client).life);
 }
 
-/** Returns whether the client is being closed, and only waits for tasks that run already. */
+/** Returns whether the client is closing and is only waiting for tasks that are already running. */
 export function isFinishing(client: Client): boolean {
   return life.isFinishing(wireOf(client).life);
 }
 
-/** Returns the signal that aborts at the first step of a stop, before the client is closed. */
+/** Returns a signal that aborts when a graceful shutdown begins, before the client is closed. */
 export function stoppingOf(client: Client): AbortSignal {
   return life.stopping(wireOf(client).life).signal;
 }
 
-/** Takes the first step of a stop, which may last for `drainMs`. */
+/** Begins a graceful shutdown, which may take up to `drainMs`. */
 export function announceStop(client: Client, drainMs: number): void {
   life.announceStop(wireOf(client).life, client.clock.now() + drainMs);
 }
 
-/** Returns a function that tells whether the client still gives a lock to the present caller. */
+/** Returns a function that checks whether the current caller may still acquire a lock. */
 export function admissionOf(client: Client, caller: 'plain' | 'under a task'): () => boolean {
   return life.admission(wireOf(client).life, caller);
 }
 
-/** Tells a client that is being closed of a held lock, until the returned function is called. */
+/** Registers a held lock with a closing client until the returned function is called. */
 export function holdInClose(client: Client, lock: life.HeldInClose): () => void {
   return life.addLock(wireOf(client).life, lock);
 }
 
 /**
- * Makes {@link Client.close} wait for work, for at most `drainMs`, until the returned function is called.
- * @param isCaller returns whether `close` is awaited by a task that has started this work, and may hold what it waits for.
- * @param session keeps its lease if the work takes longer.
- * @param name for the message if the work is cut off.
+ * Makes {@link Client.close} wait, for up to `drainMs`, until the returned function is called.
+ * @param isCaller returns whether `close` is awaited by the task that started this work, which may
+ * hold the lock that the work needs.
+ * @param session its lease is not revoked if the work overruns.
+ * @param name used in the warning if the work is cut off.
  */
 export function keepOpen(
   client: Client,
@@ -120,8 +124,9 @@ export function keepOpen(
 }
 
 /**
- * Returns the first argument of a constructor. Locks also accept a session there, so callers pass one by mistake.
- * @throws InvalidError if it is no client.
+ * Validates a constructor's client argument. Locks also accept a session there, so passing one is
+ * an easy mistake.
+ * @throws InvalidError if it is not a client.
  */
 export function checkedClient(what: string, client: Client): Client {
   if (typeof client?.txn === 'function') return client;

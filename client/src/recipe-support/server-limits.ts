@@ -3,7 +3,7 @@ import type { Client } from '../core/client.ts';
 import { wireOf } from '../core/wire.ts';
 import { LockstepError } from '../errors/errors.ts';
 
-/** Returns the limits of the client's member, or undefined if its version does not tell them. */
+/** Returns the connected member's limits, or undefined if it is too old to report them. */
 export async function limitsOf(client: Client): Promise<LimitsResult | undefined> {
   try {
     return await wireOf(client).requests.call('maintenance.limits', {});

@@ -13,11 +13,11 @@ import type { Client } from '../core/client.ts';
 import { type Wire, wireOf } from '../core/wire.ts';
 import { LockstepError } from '../errors/errors.ts';
 
-/** What a member has said about a queue entry, and will say [W-43]. */
+/** A queue entry's state, from the member's response and its later notification [W-43]. */
 export class Turn {
-  /** Of the response. For a new entry, it is the create revision. */
+  /** The response's revision. For a new entry, this is its create revision. */
   revision = 0;
-  /** Undefined if the member has not told. */
+  /** Undefined if the member didn't report it. */
   state: TurnState['turn'] | undefined;
   ahead: TurnState['ahead'];
   /** Set by the notification: true if the entry has its turn, false if the member has to be asked again. */
@@ -26,7 +26,7 @@ export class Turn {
   wake: (() => void) | undefined;
 }
 
-/** The queue entries of a client about which it expects a notification. */
+/** Tracks the queue entries for which a client expects a turn notification. */
 export class Turns {
   static readonly #ofClients = new WeakMap<Client, Turns>();
   readonly #wire: Wire;
@@ -44,7 +44,7 @@ export class Turns {
       if (notice === undefined) this.#askAllAgain();
       else this.#notified(notice);
     };
-    // A client of 1.0 has no such set, and gets no turns.
+    // A 1.0 client has no such set and receives no turn notifications.
     wire.whenReplaced?.add(() => this.#askAllAgain());
   }
 
@@ -56,7 +56,7 @@ export class Turns {
     return made;
   }
 
-  /** False for a member of 1.0, and before the first connection. */
+  /** False for a 1.0 member, and before the first connection. */
   get isOffered(): boolean {
     return this.#wire.greeting.offersTurns === true;
   }

@@ -7,7 +7,7 @@ interface DenoPermissions {
   querySync(permission: Permission): { readonly state: string };
 }
 
-/** Returns false if Deno would refuse an access, or ask the user. Returns true in other runtimes. */
+/** Returns false if Deno would deny access or prompt the user. Always true in other runtimes. */
 export function isPermitted(permission: Permission): boolean {
   const { Deno } = globalThis as { Deno?: { permissions: DenoPermissions } };
   return (Deno?.permissions.querySync(permission).state ?? 'granted') === 'granted';

@@ -1,4 +1,4 @@
-/** The one way to run the command of a user. */
+/** Runs user-supplied commands. All packages use this module for that. */
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
 import { killedMsMax, livingProcesses, untilGone } from './process-table-node.ts';
 
@@ -63,14 +63,15 @@ export class ProcessGroup {
     };
   }
 
-  /** Ends all processes of the group: with SIGTERM, and with SIGKILL after `graceMs`. */
+  /** Sends SIGTERM to the whole group, then SIGKILL after `graceMs`. */
   async terminate(graceMs: number): Promise<void> {
     if (graceMs > 0) {
       this.send('SIGTERM');
       this.send('SIGCONT'); // A stopped process does not handle SIGTERM.
       await untilGone(() => this.#isAlive(), graceMs);
     }
-    // Also if none is left: a process may have forked while the list was being read.
+    // Kill the group even if it looks empty: a process may have forked while the list was being
+    // read.
     if (this.send('SIGKILL')) await untilGone(() => this.#isAlive(), killedMsMax);
   }
 

@@ -38,7 +38,7 @@ export async function livingProcesses(): Promise<readonly ListedProcess[] | unde
   }
 }
 
-/** Returns undefined without /proc, or if /proc has the ids of another namespace. */
+/** Returns undefined if /proc is missing or belongs to another PID namespace. */
 export async function ownProcess(): Promise<ListedProcess | undefined> {
   const own = await livingProcess('self').catch(() => undefined);
   return own?.pid === process.pid ? own : undefined;
@@ -61,7 +61,7 @@ export async function hasVariable({ pid }: ListedProcess, variable: string): Pro
   return (await readOfProcess(String(pid), 'environ')).split('\0').includes(variable);
 }
 
-/** Returns an empty text if the process has ended, or is hidden from this user. */
+/** Returns an empty string if the process has exited or is hidden from this user. */
 function readOfProcess(name: string, file: string): Promise<string> {
   return readFile(`/proc/${name}/${file}`, 'utf8').catch((error: NodeJS.ErrnoException) => {
     if (['ENOENT', 'ESRCH', 'EACCES', 'EPERM'].includes(error.code ?? '')) return '';
@@ -80,8 +80,8 @@ export function sendSignal(id: number, signal: NodeJS.Signals | 0): 'sent' | 'go
 }
 
 /**
- * Resolves with true when `isAlive` returns false, or with false after `withinMs`, however slow a
- * look is. Polls, because the kernel reports only the exit of direct child processes.
+ * Resolves to true once `isAlive` returns false, or to false after `withinMs`, however slow each
+ * check is. Polls, because the kernel only reports the exit of direct children.
  */
 export async function untilGone(
   isAlive: () => Promise<boolean>,

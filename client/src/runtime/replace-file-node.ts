@@ -4,19 +4,19 @@ import { dirname } from 'node:path';
 export interface ReplaceOptions {
   /** The path of the new file until it is complete, in the same directory. Default: `PATH.new`. */
   readonly temporary?: string | undefined;
-  /** The mode with which the new file is created, before the umask. Default: for its owner alone. */
+  /** The new file's initial mode, before the umask. Default: owner only. */
   readonly firstMode?: number | undefined;
   /** Sets the mode and the owner of the new file, before it takes the place of the old one. */
   prepare(file: FileHandle, temporary: string): Promise<unknown>;
 }
 
-/** Writes a file in one step: after a power failure, it has the old content or the new one. */
+/** Replaces a file atomically: after a power failure, it has either the old or the new content. */
 export async function replaceFile(
   path: string,
   content: string | Uint8Array,
   { temporary = `${path}.new`, firstMode = 0o600, prepare }: ReplaceOptions,
 ): Promise<void> {
-  // The leftover of a killed process may have another mode.
+  // A file left behind by a killed process may have a different mode.
   await rm(temporary, { force: true });
   const file = await open(temporary, 'wx', firstMode);
   try {

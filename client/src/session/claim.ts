@@ -1,4 +1,7 @@
-/** A task may work on after its lease has expired in an outage. Its claim keeps other runs from starting beside it. */
+/**
+ * A task may keep running after its lease expires in an outage. Its claim prevents other runs from
+ * overlapping with it.
+ */
 import type { LeaseId } from '@lockstep/client/protocol';
 import { pause } from '../base/clock.ts';
 import { LinkedController } from '../base/linked-controller.ts';
@@ -10,7 +13,7 @@ import { Lifetime, momentOf } from './lease-lifetime.ts';
 const retryMs = 500;
 
 export interface Claim {
-  /** The claim is the key of this prefix and the id of its lease. */
+  /** The claim's key is this prefix followed by its lease id. */
   readonly prefix: string;
   /** The value of the claim, which names its holder. Version 1.3 leaves it empty. */
   readonly host: string;
@@ -23,13 +26,15 @@ export interface Claim {
 /** Keeps a claim in the store until it is withdrawn. Never rejects. */
 export async function keepClaim(client: Client, claim: Claim): Promise<void> {
   while (!claim.signal.aborted && client.connection.state !== 'closed') {
-    // The campaign of the job reports an outage.
+    // The job's campaign already reports outages.
     await writeAndKeep(client, claim).catch(() => {});
     await pause(client.clock, retryMs, claim.signal);
   }
 }
 
-/** A lease of its own ends the claim also if the store does not answer at the end. */
+/**
+ * The claim has its own lease, so it expires even if the store is unreachable when the task ends.
+ */
 async function writeAndKeep(client: Client, claim: Claim): Promise<void> {
   const { prefix, host, ttlMs, signal } = claim;
   const lifetime = new Lifetime(client.clock, ttlMs, momentOf(client.clock));

@@ -20,7 +20,7 @@ import {
   type Report,
 } from './lease-renewer.ts';
 
-/** Keeps a lease alive for the task of a job. */
+/** Keeps a lease alive for a job's task. */
 export interface LeaseHold {
   /** Ends the hold after this time. The lease renewer then deletes the job's entry, if any. */
   limit(ms: number): void;
@@ -31,7 +31,7 @@ export interface LeaseHold {
 
 interface HoldsOptions extends HeldLease {
   readonly lifetime: Lifetime;
-  /** `loop` never uses the thread, and `worker` always. By default, only tasks of jobs do. */
+  /** `loop` never uses the thread and `worker` always does. By default, only job tasks use it. */
   readonly keepAlive: 'loop' | 'worker' | undefined;
 }
 
@@ -43,22 +43,29 @@ type LineState =
   | { readonly kind: 'open'; readonly channel: RenewerChannel; readonly leave: () => void };
 
 const beatsPerTtl = 5;
-/** A job of each minute keeps its thread, and a nightly job has none by day. */
+/**
+ * Long enough for a job that runs every minute to keep its thread, while a nightly job releases it.
+ */
 const idleMsMax = 90_000;
 
 const simulatedThreads = new WeakMap<Client, () => Client>();
 
-/** Lets a simulation run the lease renewers of a client on another one, whose clock it does not stop. */
+/**
+ * Lets a simulation run a client's lease renewers on a second client, whose clock keeps running.
+ */
 export function simulateThread(client: Client, clientOfThread: () => Client): void {
   simulatedThreads.set(client, clientOfThread);
 }
 
-/** A session's side of its {@link LeaseRenewer}, which exists from the first hold until it is idle. */
+/**
+ * The session's interface to its {@link LeaseRenewer}, which starts with the first hold and stops
+ * when idle.
+ */
 export class LeaseHolds {
   readonly #client: Client;
   readonly #options: HoldsOptions;
   readonly #holds = new Map<number, Hold>();
-  /** The lease of the claim of a hold. */
+  /** Each claim's lease, by hold id. */
   readonly #claims = new Map<number, LeaseId>();
   readonly #followed = new Map<string, Set<(kv: KeyRead) => void>>();
   #state: LineState = { kind: 'none' };
@@ -88,7 +95,7 @@ export class LeaseHolds {
       this.#state = { kind: 'opening', opened: inBackground(() => this.#open()) };
     if (this.#state.kind === 'opening') await this.#state.opened;
     this.#sayAlive();
-    // With `worker`, a program that hangs keeps everything.
+    // With `worker`, holds never time out, even if the program hangs.
     const endAfter = (ms: number): number =>
       this.#options.keepAlive === 'worker' ? Infinity : this.#client.clock.now() + ms;
     this.#set(id, { entry, until: endAfter(limitMs) });
@@ -118,8 +125,8 @@ export class LeaseHolds {
   }
 
   /**
-   * Calls `onRead` with what the lease renewer learns of a key while no watch can tell it.
-   * @returns the end of that; undefined if no lease renewer looks after the key.
+   * Calls `onRead` with the lease renewer's reads of a key while watches cannot deliver events.
+   * @returns an unsubscribe function, or undefined if no lease renewer tracks the key.
    */
   follow(key: string, onRead: (kv: KeyRead) => void): (() => void) | undefined {
     const isRead = this.#isHeldWhole;
@@ -155,7 +162,8 @@ export class LeaseHolds {
   #release(id: number): void {
     this.poll();
     const claim = this.#claims.get(id);
-    // The thread may end before it has withdrawn the claim. After a failure, the claim expires.
+    // The thread may exit before withdrawing the claim. If this revoke fails, the claim simply
+    // expires.
     if (claim !== undefined) this.#client.leases.revoke(claim).catch(() => {});
     this.#claims.delete(id);
     if (!this.#holds.delete(id)) return;
@@ -214,7 +222,7 @@ export class LeaseHolds {
   #use(channel: RenewerChannel): void {
     const holds = [...this.#holds];
     this.#close();
-    // The client no longer knows a session that is lost.
+    // Register separately, because the client stops tracking a session once it is lost.
     const leave = addSession(wireOf(this.#client).life, async () => this.#close());
     this.#state = { kind: 'open', channel, leave };
     for (const [id, hold] of holds) this.#set(id, hold);

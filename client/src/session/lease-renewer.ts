@@ -13,14 +13,14 @@ export interface HeldLease {
   readonly handoverDelayMs: number;
 }
 
-/** The queue entry of a job whose task is running, or of a lock that such a task works under. */
+/** The queue entry of a job whose task is running, or of a lock held by that task. */
 export interface HeldEntry {
   readonly key: string;
   /** Takes the place of a job's entry if the lease is gone. */
   readonly claim?: Pick<Claim, 'prefix' | 'host'> | undefined;
 }
 
-/** A reason to renew the lease. */
+/** Asks the renewer to keep the lease alive. */
 export interface HoldMessage {
   readonly kind: 'hold';
   readonly id: number;
@@ -32,7 +32,10 @@ export interface HoldMessage {
   readonly renewed: Moment;
 }
 
-/** What a session tells its lease renewer. `alive`: its event loop runs, and it is not lost. */
+/**
+ * Messages from a session to its lease renewer. `alive` means that its event loop is running and it
+ * is not lost.
+ */
 export type RenewerMessage =
   | HoldMessage
   | { readonly kind: 'release'; readonly id: number }
@@ -48,10 +51,10 @@ export type Report =
   | { readonly kind: 'claimed'; readonly id: number; readonly leaseId: LeaseId }
   | { readonly kind: 'read'; readonly key: string; readonly kv: KeyRead };
 
-/** The end of a session's channel to its lease renewer. */
+/** The session's end of the channel to its lease renewer. */
 export interface RenewerChannel {
   send(message: RenewerMessage): void;
-  /** Delivers the reports that have arrived, also while the event loop is blocked. */
+  /** Delivers pending reports, even while the event loop is blocked. */
   poll(): void;
   close(): void;
 }
@@ -69,13 +72,13 @@ interface Hold {
 }
 
 /**
- * Renews a lease while it has holds, whatever becomes of the session: its event loop may be
- * blocked, or it may be lost in an outage that the lease survives. If the lease is gone, it
- * writes a claim for each job. Usually runs in a thread.
+ * Renews a lease for as long as it has holds, even if the session's event loop is blocked or the
+ * session is lost in an outage that the lease survives. If the lease is gone, it writes a claim for
+ * each job. Usually runs in a thread.
  *
- * Jobs share a lease, and those without a running task must not wait for a silent session. So when
- * the lease would have expired, the lease renewer deletes their entries. The same goes for the other
- * keys of a lost session that is held for a lock.
+ * Jobs share a lease, and idle jobs must not be stuck behind an unresponsive session, so the
+ * renewer deletes their entries when the lease would otherwise have expired. It does the same with
+ * a lost session's other keys when the lease is held for a lock.
  */
 export class LeaseRenewer {
   readonly #client: Client;
@@ -88,7 +91,7 @@ export class LeaseRenewer {
   #heardAt: number;
   #isLooking = false;
 
-  /** @param client has the clock of the session. */
+  /** @param client must use the session's clock. */
   constructor(
     client: Client,
     lease: HeldLease,
@@ -118,7 +121,7 @@ export class LeaseRenewer {
     const { clock } = this.#client;
     const giveUp = (): void => {
       this.#release(id);
-      // After a failure, the entry goes with the lease or with the idle entries.
+      // If this fails, the entry is removed later, with the lease or with the idle entries.
       if (entry !== undefined && isEntryOfJob(entry.key))
         this.#deleteEntries((key) => idOf(key) === idOf(entry.key)).catch(() => {});
     };
@@ -174,7 +177,7 @@ export class LeaseRenewer {
     return [...this.#holds.values()].map(({ entry }) => entry?.key);
   }
 
-  /** Does what the watches and the expiry of the lease would do without a lease renewer. */
+  /** Takes over the work of watches and lease expiry while the session is unresponsive. */
   async #lookAfterKeys(): Promise<void> {
     if (this.#isLooking || this.#silentMs < this.#lease.ttlMs / renewalsPerTtl) return;
     this.#isLooking = true;
@@ -184,7 +187,7 @@ export class LeaseRenewer {
       }
       if (this.#isAbandoned) await this.#deleteEntries((key) => this.#isIdle(key));
     } catch {
-      // The next renewal repeats it.
+      // Retried after the next renewal.
     } finally {
       this.#isLooking = false;
     }
@@ -208,7 +211,7 @@ export class LeaseRenewer {
     return this.#isAbandoned && !held.some((one) => idOf(one) === idOf(key));
   }
 
-  /** Deletes entries, each with the keys beside it. The session is told first. */
+  /** Deletes entries and their companion keys, notifying the session first. */
   async #deleteEntries(isChosen: (key: string) => boolean): Promise<void> {
     const lease = await this.#client.leases.timeToLive(this.#lease.leaseId, { keys: true });
     const entries = new Map<string, string[]>();

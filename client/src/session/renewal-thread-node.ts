@@ -1,4 +1,7 @@
-/** Starts the one thread in which the lease renewers of all sessions run, and ends it after the last. */
+/**
+ * Manages the single thread that runs every session's lease renewer, and stops it after the last
+ * one ends.
+ */
 import { once } from 'node:events';
 import {
   MessageChannel,
@@ -21,7 +24,7 @@ import type {
 } from './lease-renewer.ts';
 import { withoutPreloads } from './preloads-node.ts';
 
-/** How the client of a session connects. */
+/** The settings that a session's client connects with. */
 export interface Access {
   readonly endpoints: readonly string[];
   readonly learnEndpoints: boolean | undefined;
@@ -39,16 +42,16 @@ export interface Assignment {
 }
 
 export type ToThread = RenewerMessage | { readonly kind: 'access'; readonly access: Access };
-/** The answer to `failing` is the current {@link Access}. */
+/** The reply to `failing` is the current {@link ConnectionInfo}. */
 export type FromThread = Report | { readonly kind: 'failing' };
 
 interface Thread {
   readonly started: Promise<Worker>;
-  /** Called if the thread ends by itself. */
+  /** Called if the thread exits unexpectedly. */
   readonly users: Set<(reason: unknown) => void>;
 }
 
-/** The number is that of the messages: increase it with an incompatible change. */
+/** The number is the message format's version: increment it for incompatible changes. */
 const ofProcess = shared<{ thread?: Thread | undefined }>('stand-in thread 2', () => ({}));
 
 /** A blocked event loop cannot answer `failing`, so the thread also gets new values in advance. */
@@ -132,7 +135,7 @@ function startThread(): Thread {
   });
   const thread: Thread = { started, users: new Set() };
   const onEnd = (reason: unknown): void => {
-    // Its last user has forgotten it, and a test runner may have torn down the globals since.
+    // The thread has no users left, and a test runner may already have torn down the globals.
     if (thread.users.size === 0) return;
     forget(thread);
     for (const user of [...thread.users]) user(reason);

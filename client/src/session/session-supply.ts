@@ -1,4 +1,4 @@
-/** What a supply needs of a session. */
+/** The part of a session that {@link SessionSupply} needs. */
 interface Supplied {
   remainingMs(): number;
   close(): Promise<void>;
@@ -39,7 +39,7 @@ export class SessionSupply<Session extends Supplied> {
     }
   }
 
-  /** Closes the present session, also one that is still being opened. Never rejects. */
+  /** Closes the current session, even one that is still opening. Never rejects. */
   async close(): Promise<void> {
     const present = this.#state.kind === 'opening' ? this.#state.opened : this.latest;
     this.#state = { kind: 'empty' };

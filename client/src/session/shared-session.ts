@@ -7,12 +7,15 @@ type Kind = 'locks' | 'jobs' | `locks of tasks within ${number} ms`;
 
 const ofClients = new WeakMap<Client, Map<string, SharedSession>>();
 
-/** The session of all locks, or of all jobs, of a client with the same options of the lease. */
+/**
+ * The session shared by all of a client's locks, or all of its jobs, that have the same lease
+ * options.
+ */
 export class SharedSession extends SessionSupply<Session> {
   /** A wait whose session is lost continues with the next session. */
   readonly outlastsLoss = true;
   readonly client: Client;
-  /** Jobs count themselves, so that the last one closes the session. Locks leave it open. */
+  /** A reference count for jobs, so that the last one closes the session. Locks leave it open. */
   users = 0;
   readonly #kind: Kind;
   readonly #lease: LeaseOptions;

@@ -10,9 +10,9 @@ import { announceStop, checkedClient } from '../recipe-support/client-internals.
 
 export interface Service {
   readonly drainMs: number;
-  /** Resolves with whether the stop was clean. Never rejects. */
+  /** Resolves to true if the shutdown was clean. Never rejects. */
   readonly stop: () => Promise<boolean>;
-  /** Returns the names of the work that an exit would cut off without a word. */
+  /** Returns the names of the tasks that exiting now would silently cut off. */
   readonly unfinished: () => readonly string[];
 }
 
@@ -76,7 +76,7 @@ export function closeOnSignals(client: Client, given: CloseOnSignalsOptions = {}
   });
 }
 
-/** Resolves with whether the stop was clean. */
+/** Resolves to true if the shutdown was clean. */
 async function stop(
   client: Client,
   { drainMs, before, after }: CloseOnSignalsOptions & { readonly drainMs: number },
@@ -89,7 +89,8 @@ async function stop(
   announceStop(client, drainMs);
   const preparation = new Step(clock, 'before', before);
   await preparation.wait(drainMs / 2);
-  // A hook of a framework may have closed the client, so that `before` waits for the tasks too.
+  // A framework hook may have closed the client, in which case `before` is waiting for the tasks
+  // too.
   const mayAwaitClose = client.closing.aborted;
   if (!mayAwaitClose) preparation.judge();
   const isDrained = await life.close(wire, leftMs());
@@ -132,7 +133,7 @@ class Step {
     return within(this.#clock, ms, this.#running);
   }
 
-  /** Returns whether the callback had succeeded at the first call, and warns once otherwise. */
+  /** Returns whether the hook had succeeded when this was first called, and warns once if not. */
   judge(): boolean {
     const outcome = this.#outcome;
     if (this.#verdict === undefined && outcome !== 'succeeded') {

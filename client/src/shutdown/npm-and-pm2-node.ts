@@ -1,4 +1,4 @@
-/** The ways in which npm and pm2 keep a service from finishing its work. */
+/** Handles the ways in which npm and pm2 interfere with a graceful shutdown. */
 import { readFileSync } from 'node:fs';
 import { warnOnce } from '../options/option-warnings.ts';
 
@@ -17,8 +17,8 @@ export function warnIfPm2KillsEarly(drainMs: number): void {
 }
 
 /**
- * Calls `run` when the shell in which npm runs this process has died. npm passes a signal to that
- * shell alone, and dash dies without passing it on. The process would keep its locks for ever.
+ * Calls `run` when the shell that npm started this process in dies. npm signals only that shell,
+ * and dash exits without forwarding the signal, so this process would keep its locks forever.
  */
 export function onNpmShellKilled(run: () => void): void {
   const { ppid } = process;

@@ -1,4 +1,4 @@
-/** Receives the signals that stop a service, and ends the process afterwards. */
+/** Handles shutdown signals, then exits the process. */
 import { constants } from 'node:os';
 import { isMainThread } from 'node:worker_threads';
 import { pause, systemClock } from '../base/clock.ts';
@@ -24,12 +24,12 @@ export function onStopSignal({ drainMs, stop, unfinished }: Service): void {
   shared('unfinished work 1', listenForExit).push(unfinished);
 }
 
-/** Returns the list of the functions that name the work which an exit cuts off. */
+/** Returns the list of callbacks that name the work an exit would cut off. */
 function listenForExit(): Service['unfinished'][] {
   const sources: Service['unfinished'][] = [];
   process.once('exit', () => {
     const names = sources.flatMap((unfinished) => unfinished());
-    // Node prints a warning only in the next turn of the event loop.
+    // Node would not print a warning until the next event loop iteration.
     if (names.length > 0)
       console.error(
         `closeOnSignals(): other code is exiting the process, which interrupts ${names.join(', ')}`,
@@ -45,7 +45,7 @@ function dumpsAtSigusr2(): boolean {
   return /--heapsnapshot[-_]signal[= ]"?SIGUSR2/.test([env.NODE_OPTIONS, ...execArgv].join(' '));
 }
 
-/** Returns the list of the functions that the first signal calls. */
+/** Returns the list of callbacks to run on the first signal. */
 function listen(): Stop[] {
   const stops: Stop[] = [];
   let isStopping = false;
@@ -54,7 +54,7 @@ function listen(): Stop[] {
     isStopping = true;
     void stopAll(stops, signal);
   };
-  // The listeners stay: npm repeats a signal, and execa ends a process that has no other listener.
+  // Keep listening: npm sends signals twice, and execa kills a process that has no other listener.
   for (const signal of signals) process.on(signal, () => onSignal(signal));
   onNpmShellKilled(() => onSignal('SIGTERM'));
   return stops;
@@ -62,13 +62,14 @@ function listen(): Stop[] {
 
 async function stopAll(stops: Stop[], signal: Signal): Promise<void> {
   let isClean = true;
-  // The error of one task must not cut the others off. Ctrl-C, for example, fails child processes.
+  // One task's error must not cut off the others. Ctrl-C, for example, makes child processes fail.
   process.on('uncaughtException', (error) => {
     if (reasonBehind(error) instanceof ClosedError) return;
     isClean = false;
     console.error(error);
   });
-  // The reader of a pipe may have got the signal too. Each report of that would cause the next.
+  // The pipe's reader may have been signaled too, and reporting each write error would cause
+  // another.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
   // A program that is still starting may add clients meanwhile.
   while (stops.length > 0) {
@@ -81,16 +82,17 @@ async function stopAll(stops: Stop[], signal: Signal): Promise<void> {
   else process.exit(process.exitCode || 1);
 }
 
-/** Raises the signal again, because systemd takes the exit code 143 for a failure. */
+/** Re-raises the signal, because systemd treats exit code 143 as a failure. */
 function endBy(signal: Signal): void {
   const code = 128 + constants.signals[signal];
   try {
-    // A signal skips these listeners, in which libraries flush logs and end child processes.
+    // Dying from a signal skips the exit listeners that libraries use to flush logs and kill child
+    // processes.
     process.emit('exit', code);
   } finally {
     process.removeAllListeners('exit').removeAllListeners(signal);
     process.kill(process.pid, signal);
-    // The first process of a container survives a signal for which it has no listener.
+    // PID 1 in a container ignores signals that it has no listener for.
     process.exit(code);
   }
 }

@@ -73,7 +73,8 @@ function jsonWith<Value>(check: (value: unknown) => Value): Codec<Value> {
   return {
     encode(value) {
       const { text, isMarked } = stringify(value);
-      // A schema may reject the marks, so it gets the value as a reader does.
+      // A schema might reject the exact-number markers, so validate the value as a reader would see
+      // it.
       check(isMarked ? JSON.parse(text ?? '') : value);
       if (text === undefined) throw new TypeError('the value cannot be represented as JSON');
       return text;

@@ -11,8 +11,8 @@ interface Originals {
 }
 
 /**
- * Undefined if several numbers were rounded to the same one. Short results of rounding are left out: the 1 from
- * 1.00000000000000001 cannot be distinguished from other ones.
+ * Undefined if several numbers round to the same value. Short results are omitted: a 1 rounded from
+ * 1.00000000000000001 is indistinguishable from any other 1.
  */
 type ByNumber = Map<number, string | undefined>;
 
@@ -30,7 +30,9 @@ type Holder = Record<string, unknown> & { [originals]?: Originals };
 /** Numbers with up to 15 digits are exact, unless the exponent is extreme. */
 export const mayBeRounded = /[\d.]{16}|e[+-]?\d{3}/i;
 const tokens = /\\.|"|-?\d[\d.eE+-]*/g;
-/** Begins the strings that stand for numbers while JSON is parsed or written. No other string begins with it. */
+/**
+ * A unique prefix for the placeholder strings that replace numbers while JSON is parsed or written.
+ */
 const mark = `number ${Math.random()} `;
 const markedNumbers = new RegExp(`"${mark}(.+?)"`, 'g');
 

@@ -72,7 +72,7 @@ export type SpaceRange =
   | { readonly prefix: string }
   | { readonly from: string; readonly to?: string | undefined };
 
-/** Returns true for the key in which an import keeps the types of a folder. It is no value of the user. */
+/** Returns true for the metadata key in which an import stores a folder's types. */
 export function isKeyOfTypes({ wireKey }: KeyValue): boolean {
   return typeof wireKey === 'string' && describedFolder(wireKey) !== undefined;
 }

@@ -1,15 +1,15 @@
 import { UnavailableError } from '../errors/errors.ts';
 
-/** The faults that callers answer with advice of their own. */
+/** The failures for which callers give specific advice. */
 export type ConnectionFault =
-  /** A member refused the connection, and the reason contains its next step. */
+  /** A member refused the connection, and the reason says what to do next. */
   | 'refused'
   | 'reset'
   /** The server's certificate is from another CA. */
   | 'untrusted'
   /** The server's certificate does not cover the endpoint's host. */
   | 'misnamed'
-  /** The member belongs to another cluster than the client. */
+  /** The member belongs to a different cluster. */
   | 'foreign';
 
 export interface ConnectionFailure {
@@ -27,7 +27,10 @@ export function describeFailures(failures: Failures): string {
   return failures.map(([endpoint, { reason }]) => `${endpoint}: ${reason}`).join('; ');
 }
 
-/** Returns an error that lists the failures in its message, and has them as data for the command. */
+/**
+ * Returns an error that lists the failures in its message and also carries them as data for the
+ * CLI.
+ */
 export function unavailable(message: string, failures: Failures): UnavailableError {
   const why = describeFailures(failures);
   const error = new UnavailableError(why === '' ? message : `${message} (${why})`);

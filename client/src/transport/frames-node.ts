@@ -1,4 +1,4 @@
-/** The bytes of WebSocket messages, where `ws` is too slow or cannot know them. */
+/** Encodes and decodes WebSocket messages where `ws` is too slow or doesn't know the format. */
 import { isUtf8 } from 'node:buffer';
 import { randomFillSync } from 'node:crypto';
 import { applyMask, type WireBytes } from '@lockstep/client/protocol';

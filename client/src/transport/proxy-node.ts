@@ -17,15 +17,15 @@ export interface Route {
 const directRoute: Route = { connect: undefined, failed: () => {} };
 const proxyTimeoutMs = 5_000;
 const loopback = /^(?:localhost|127\..*|::1)$/;
-/** Names and addresses of private networks, to which a proxy for the Internet rarely leads. */
+/** Private network names and addresses, which an Internet proxy can rarely reach. */
 const local =
   /^(?:[^.:]+|.*\.(?:svc|local|internal)|10\..*|192\.168\..*|172\.(?:1[6-9]|2\d|3[01])\..*|f[cd].*:.*)$/;
-/** The hosts for which the second route is in use, with their ports. */
+/** The hosts (with ports) that are currently using their fallback route. */
 const rerouted = new Set<string>();
 
 /**
- * Returns how to connect to a URL. Local hosts are tried directly first, and others through the proxy first. So a
- * missing entry in `NO_PROXY` does not separate a program from its members.
+ * Returns the route to a URL. Local hosts are tried directly first and others through the proxy
+ * first, so a missing `NO_PROXY` entry doesn't cut a program off from its cluster.
  */
 export function routeTo(address: string): Route {
   const url = new URL(address.replace(/^ws/, 'http'));
@@ -111,7 +111,8 @@ async function openTunnel(proxy: URL | Error, target: string): Promise<Socket> {
   if (proxy instanceof Error) throw proxy;
   const login = decodeURIComponent(`${proxy.username}:${proxy.password}`);
   const authorization = `Basic ${Buffer.from(login).toString('base64')}`;
-  // From Node 22 on, an import of node:http also loads all of `fetch`, which slows the start of every client.
+  // Since Node 22, importing node:http also loads all of `fetch`, which would slow every client's
+  // startup.
   const { request } = await (proxy.protocol === 'https:'
     ? import('node:https')
     : import('node:http'));

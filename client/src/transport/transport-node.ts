@@ -140,7 +140,7 @@ async function refusalOf(response: IncomingMessage, url: string): Promise<Transp
     : broken(`the member rejected the connection: ${sentence}`, 'refused');
 }
 
-/** Returns the HTTP status of a server that is no member, with the probable fix. */
+/** Describes an HTTP status from a server that is not a member, with the likely fix. */
 function describeStatus(
   { statusCode = 0, headers }: IncomingMessage,
   text: string,

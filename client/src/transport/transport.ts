@@ -66,8 +66,9 @@ export interface ClientTls {
 }
 
 /**
- * Converts `host:port`, `host`, or a ws, wss, http or https URL to a WebSocket URL. A path that ends with a slash is
- * that of the member behind a proxy; any other path is the complete path of the WebSocket.
+ * Converts `host:port`, `host`, or a ws, wss, http or https URL to a WebSocket URL. A path with a
+ * trailing slash is the member's base path behind a proxy; any other path is the full WebSocket
+ * path.
  * @param isTls use TLS for endpoints without a scheme, and reject plaintext schemes.
  * @throws LockstepError `invalid_params`, with a valid example.
  */

@@ -11,10 +11,13 @@ export interface LockFilterOption {
   readonly withoutLocks?: boolean | undefined;
 }
 
-/** Returns a function that tells whether an event is about an entry of a lock. One watch must pass it all events in order. */
+/**
+ * Returns a predicate that recognizes events for lock queue entries. It must see all of one watch's
+ * events, in order.
+ */
 export function lockFilter({ withoutLocks }: LockFilterOption): (event: WatchEvent) => boolean {
   if (withoutLocks !== true) return () => false;
-  // Only puts have the lease that shows it.
+  // Remember the entries, because only put events carry the lease that identifies them.
   const entries = new Set<string>();
   return ({ type, kv }) => {
     const { wireKey, lease } = kv;

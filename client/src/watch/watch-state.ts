@@ -62,7 +62,9 @@ export interface Subscription {
 export interface WatchObserver {
   /** Called when a member starts or stops serving the watch. */
   running(isRunning: boolean): void;
-  /** Called for each attempt that fails with an error that is not retryable, such as a missing right. */
+  /**
+   * Called for each attempt that fails with a non-retryable error, such as a missing permission.
+   */
   refused(error: LockstepError): void;
 }
 

@@ -140,7 +140,7 @@ export interface WatchSource {
   close(): void;
 }
 
-/** Return value for the function of `client.watchAs` that leaves the event out. */
+/** Return this from the `client.watchAs` callback to drop the event. */
 export const skipped: unique symbol = Symbol('skipped');
 
 /**

@@ -43,7 +43,7 @@ import {
 } from './watch-state.ts';
 
 const retryMs = 500;
-/** A person has to end a refusal, so there is no hurry. */
+/** A rejected watch needs manual intervention, so there is no point in retrying quickly. */
 const refusedRetryMs = 2_000;
 const markBytes = 128;
 
@@ -57,7 +57,7 @@ export interface WatchLink {
 
 export interface OpenWatch extends WatchSource {
   readonly ranges: readonly KeySelector[];
-  /** Continues a watch that has `initial` with other ranges, and delivers the differences. */
+  /** Switches an `initial` watch to different ranges, and delivers the differences. */
   select(ranges: readonly KeySelector[]): void;
 }
 

@@ -7,7 +7,7 @@ import { failureText, nameText } from '../page/wording.ts';
 import { type Action, isSameQuestion } from './action.ts';
 import { actionKey } from './action-log.ts';
 
-/** Returns a button for each action, which opens its question. */
+/** Returns a button for each action, which opens its confirmation dialog. */
 export function actionButtons(
   console: Console,
   actions: readonly Action[],
@@ -20,7 +20,7 @@ export function actionButtons(
   });
 }
 
-/** Says what an action will do, runs it, and logs it. The action goes on if the dialog is closed. */
+/** Explains an action, runs it and logs it. The action continues if the dialog is closed. */
 class Question implements Dialog {
   readonly size = 'small';
   readonly #console: Console;
@@ -109,7 +109,10 @@ class Question implements Dialog {
     }
   }
 
-  /** @throws Error if the question is out of date. It then shows the present one, if there is one. */
+  /**
+   * @throws Error if the confirmation is out of date. The dialog then shows the current one, if
+   * any.
+   */
   async #confirm(): Promise<void> {
     const asked = this.#action;
     const { current, title } = asked;

@@ -1,10 +1,10 @@
 import type { Client } from '@lockstep/client';
 
-/** Something that a user can do to a host, a lock or a job, after a question. */
+/** Something that a user can do to a host, a lock or a job, after confirming it. */
 export interface Action {
   /** The text of its button: `Pause`. */
   readonly label: string;
-  /** The heading of the question: `Pause the group web`. */
+  /** The dialog's heading: `Pause the group web`. */
   readonly title: string;
   /** Sentences that say what will happen. */
   readonly effects: readonly string[];
@@ -15,11 +15,11 @@ export interface Action {
   readonly key: string;
   /** For the log, after the name of the author: `paused the group web`. */
   readonly deed: string;
-  /** Facts that the decision of the user depends on, beside the texts of the question. */
+  /** Facts that the user's decision depends on, besides the dialog's text. */
   readonly basis?: unknown;
   /**
-   * Reads the actions that fit their subject now. This action runs only if it is among them, unchanged. Without this function,
-   * `run` must check that itself.
+   * Reads the actions that currently apply to the subject. This action runs only if it is still
+   * among them, unchanged. If unset, `run` must check that itself.
    */
   readonly current?: ((client: Client) => Promise<readonly Action[]>) | undefined;
   /** Resolves with a sentence about the result. */
@@ -31,7 +31,7 @@ export interface ActionContext {
   /** The name of the author. */
   readonly by: string;
   readonly reason: string;
-  /** Called when a first step has taken effect. @param deed logs this step. */
+  /** Called when a first step has taken effect. @param deed the log entry for this step. */
   begun(sentence: string, deed: string): void;
 }
 

@@ -81,7 +81,7 @@ export class CodeEditor {
         changes: { from: 0, to: this.#view.state.doc.length, insert: state.text },
         effects: this.#history.reconfigure([]),
       });
-      // The undo steps begin anew: going back before a merge would drop the change of somebody else.
+      // Reset the undo history: undoing past a merge would drop someone else's change.
       this.#view.dispatch({ effects: this.#history.reconfigure(history()) });
     }
     if (state.isJson !== before.isJson || state.label !== before.label) {

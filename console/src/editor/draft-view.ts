@@ -53,7 +53,7 @@ export function draftForm(console: Console, open: OpenKey, draft: Draft): Templa
     ${schemaBoxes(verdict)}`;
 }
 
-/** A program takes the text "False" for true, and the number 1.10 for 1.1. */
+/** A program treats the string "False" as true, and the number 1.10 as 1.1. */
 function typeChange({ types }: Console, { kv }: OpenKey, { text, form }: Draft): unknown {
   if (kv === undefined || (form !== 'text' && form !== 'json')) return nothing;
   const [was, will] = [types.of(kv), types.of({ wireKey: kv.wireKey, wireValue: text })];

@@ -51,7 +51,7 @@ export class KeyWriter {
         );
         this.#toast.show({ text: `The change to ${keyText(key)} was undone.` });
       });
-    // The key of a process would stay for ever without its lease.
+    // Restored without its lease, a process's key would stay forever.
     const canUndo = value !== undefined || seen?.lease === noLease;
     this.#toast.show({ text: `${keyText(key)} ${outcome}.`, undo: canUndo ? undo : undefined });
   }

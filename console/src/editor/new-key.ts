@@ -11,7 +11,7 @@ export class NewKey {
   /** Undefined until the user has chosen one. */
   chosenForm: ValueForm | undefined;
   readonly #writer: KeyWriter;
-  /** The key with white space about which the user was warned. */
+  /** The key whose whitespace the user has been warned about. */
   #warnedOf: string | undefined;
   readonly #changed: () => void;
   #isBusy = false;

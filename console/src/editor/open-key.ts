@@ -17,7 +17,7 @@ export interface Draft {
   readonly form: ValueForm;
   /** The version that a save replaces; undefined if the key does not exist. */
   readonly base: KeyValue | undefined;
-  /** The value from which the text was made. Its line breaks and its layout of JSON are kept. */
+  /** The original value, whose line breaks and JSON formatting are preserved. */
   readonly model: ByteString;
   /** The text of `base` in this form. */
   readonly unchanged: string | undefined;
@@ -127,7 +127,7 @@ export class OpenKey {
     this.#changed();
   }
 
-  /** The deleted key of a process is not restored, because it would stay for ever without its lease. */
+  /** A deleted leased key can't be restored, because it would stay forever without its lease. */
   canRestore(version: KeyValue): boolean {
     return this.#state === 'present' || (this.#state === 'absent' && version.lease === noLease);
   }
@@ -194,7 +194,7 @@ export class OpenKey {
     return merge(asInField(base.text), draft.text, asInField(theirs.text));
   }
 
-  /** Takes the changes of the current version into the draft. The user still has to save it. */
+  /** Merges the current version's changes into the draft. The user still has to save it. */
   mergeDraft(): void {
     const { merged } = this;
     if (this.#draft === undefined || merged === undefined) return;
@@ -212,7 +212,7 @@ export class OpenKey {
     this.#refuse(undefined);
   }
 
-  /** Deletes the key if it has not changed since the question. Never rejects. */
+  /** Deletes the key unless it has changed since the user was asked to confirm. Never rejects. */
   async delete(): Promise<void> {
     const seen = this.#toDelete;
     this.#toDelete = undefined;
@@ -292,7 +292,7 @@ export function valueIn(kv: KeyValue | undefined): ByteString {
   return kv === undefined ? emptyBytes : bytesOf(kv.wireValue);
 }
 
-/** A store that has lost its data uses its revisions again. */
+/** A store that has lost its data reuses revision numbers. */
 function isSameVersion(one: KeyValue | undefined, other: KeyValue | undefined): boolean {
   return one?.modRevision === other?.modRevision && valueIn(one) === valueIn(other);
 }

@@ -12,7 +12,7 @@ import { bytesOf } from '../page/wording.ts';
 import { parse, type ValueForm } from '../values/value-form.ts';
 
 const typingMs = 150;
-/** For how long the schemas and the other keys of a folder are not read again. */
+/** How long a folder's schemas and other keys are cached. */
 const freshMs = 3_000;
 
 /** A schema, and the keys that it describes. */
@@ -66,7 +66,10 @@ export class SchemaCheck {
     this.#changed = changed;
   }
 
-  /** Returns the last verdict on a key of this folder, and starts a check if the input is new. */
+  /**
+   * Returns the latest result for a key in this folder, and starts a check if the input has
+   * changed.
+   */
   verdictOn(input: Input): Verdict | undefined {
     const { key, text, form } = this.#input ?? {};
     if (input.key !== key || input.text !== text || input.form !== form) {
@@ -79,7 +82,7 @@ export class SchemaCheck {
     return verdict && folderOf(verdict.key) === folderOf(input.key) ? verdict : undefined;
   }
 
-  /** Must be called when no value is edited, because the schemas may differ at the next edit. */
+  /** Must be called when editing ends, because the schemas may change before the next edit. */
   stop(): void {
     clearTimeout(this.#timer);
     this.#id++;
@@ -123,7 +126,7 @@ async function scopeOf(client: Client, folder: ByteString): Promise<SchemaScope 
   for await (const kv of client.scan({ prefix }, { limit: limits.schemaKeysMax })) {
     values.set(bytesOf(kv.wireKey), bytesOf(kv.wireValue));
   }
-  // The shapes of the folders above tell which values are text.
+  // The shapes of the parent folders say which values are strings.
   for (const above of [emptyBytes, ...pathTo(folder).slice(0, -1)]) {
     const key = (above + shapeName) as ByteString;
     const kv = await client.get(arrayFromBytes(key)).catch((error: unknown) => {

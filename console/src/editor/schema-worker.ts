@@ -1,4 +1,7 @@
-/** Checks a value with the code of the members. A worker, because the page may not compile code, and a pattern can be slow. */
+/**
+ * Validates a value with the same code as the members. It runs in a worker because the page isn't
+ * allowed to compile code, and a pattern can be slow.
+ */
 import { messageOf } from '@lockstep/client/internal';
 import { arrayFromBytes, type ByteString, textFromBytes } from '@lockstep/client/protocol';
 import { Schema } from '@lockstep/editing/schema';

@@ -9,7 +9,7 @@ export interface LoggedEvent extends Written {
   readonly after: string | undefined;
   /** The same without secrets, if the values have any. */
   readonly masked?: readonly [before: string | undefined, after: string | undefined] | undefined;
-  /** False for the keys of programs. */
+  /** False for internal keys. */
   readonly canUndo?: boolean;
 }
 
@@ -48,7 +48,7 @@ export class EventLog {
   add(event: LoggedEvent): void {
     const isShown = this.#pausedBy.size === 0;
     const list = isShown ? this.#events : this.#missed;
-    // The history may have had it already.
+    // The event may already have been loaded from the history.
     if (
       event.modRevision <= this.#filledUpTo &&
       this.#events.some((one) => idOf(one) === idOf(event))

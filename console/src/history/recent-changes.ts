@@ -11,7 +11,10 @@ import { EventLog, type LoggedEvent } from './event-log.ts';
 import { type KeyChange, verbOf } from './key-change.ts';
 
 const loggedMax = 100;
-/** The size of each request. Busy locks can fill the history, so more is read until there are `enough` changes to show. */
+/**
+ * The size of each request. Busy locks can fill the history, so reading continues until there are
+ * `shownMin` changes to show.
+ */
 const limits = [30, 100, 300, 600];
 const enough = 30;
 /** No further request is made after so many characters of values. */
@@ -133,7 +136,7 @@ export class RecentChanges {
       shown += wanted.length;
       for (const { kv, prevKv = kv } of events) characters += lengthOf(kv) + lengthOf(prevKv);
       if (!more && !isCut) return undefined;
-      // A store without times has no history of its own, and would send all its revisions again.
+      // A store without timestamps keeps no history of its own, and would resend all its revisions.
       if (shown >= enough || characters > charactersMax || !before?.kv.writtenAt) break;
     }
     return { selector, before };

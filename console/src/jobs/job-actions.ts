@@ -26,7 +26,7 @@ function runNow({ name, leader, lastRun }: JobStatus): Action {
     effects: [
       `${leader && clientText(leader)} will start a run, unless one is already in progress and does not finish within 10 s.`,
       'The schedule does not change, and a paused job stays paused.',
-      // Two people may answer the same alarm.
+      // Two operators may respond to the same alert.
       ...(lastRun?.isRequested
         ? [`The last run (run ${lastRun.number}) was also started manually.`]
         : []),
@@ -94,7 +94,7 @@ function remove({ name, schedule, lastRun }: JobStatus): Action {
   };
 }
 
-/** The recipes are loaded, because they have read the job. */
+/** The recipes are already loaded, since they were used to read the job. */
 export function problemsOf(job: JobStatus, now: number): readonly JobProblem[] {
   return recipes.now?.jobProblems(job, now) ?? [];
 }
@@ -108,7 +108,7 @@ export function jobConcerns({ name, state }: ShownLock, now: number): Concern[] 
   const problems = job === undefined ? [] : problemsOf(job, now);
   const [first] = problems;
   if (job === undefined || first === undefined) return [];
-  // To remove a command would only hide its problem.
+  // Removing a command job would only hide its problem.
   const isCommand = job.schedule?.kind === 'command';
   return [
     {

@@ -4,7 +4,7 @@ import type { KeyFeed } from './key-feed.ts';
 import type { KeyIndex } from './key-index.ts';
 import { contentOf, idOf, isFolder, type Listing, type Row, Search } from './listing.ts';
 
-/** For how long after the pointer has moved the rows keep their places. */
+/** How long rows stay in place after the pointer moves. */
 const holdMs = 1_500;
 
 /** The state of the tree of folders and of the table of keys. */
@@ -12,7 +12,7 @@ export class KeyBrowser {
   readonly feed: KeyFeed;
   /** The folders whose subfolders the tree shows. */
   readonly expanded = new Set<ByteString>();
-  /** The row that the keyboard has chosen, and where it was last. */
+  /** The row selected with the keyboard, and its last position. */
   #active: { readonly id: string; at: number } | undefined;
   /** How far the table is scrolled, in pixels. */
   scrollTop = 0;
@@ -23,7 +23,7 @@ export class KeyBrowser {
   readonly #listings = new Map<ByteString | undefined, Listing>();
   #listed: { readonly index: KeyIndex; readonly version: number } | undefined;
 
-  /** The rows in the order that the pointer has met, and the listing from which their content is. */
+  /** The rows in their frozen order, and the listing that supplies their content. */
   #held: { readonly shown: Listing; readonly source: Listing } | undefined;
   #holding: ReturnType<typeof setTimeout> | undefined;
   readonly #changed: () => void;
@@ -86,7 +86,10 @@ export class KeyBrowser {
     return this.#listing(this.#search.isEmpty ? this.#address.folder : undefined);
   }
 
-  /** Keeps the rows in their places for a moment, so that a new or deleted key does not move a switch under the pointer. */
+  /**
+   * Briefly freezes the row order, so that a new or deleted key doesn't move a toggle under the
+   * pointer.
+   */
   hold(): void {
     if (!this.feed.isLive) return;
     this.#held ??= { shown: this.#current, source: this.#current };

@@ -16,10 +16,10 @@ import { after, type KeyRange, rangeOf, selectorOf } from './key-range.ts';
 const pageLimits: IndexLimits = { keys: 50_000, characters: 16_000_000 };
 /** Maximum number of requests that look for folders after the last listed key. */
 const hopsMax = 100;
-/** Of a value that the index has no room for, a row needs only the start. */
+/** If a value doesn't fit in the index, its row needs only the first bytes. */
 const startBytes = 512;
 const startsMax = 1_000;
-/** The interval at which the page shows the keys while they are read. Each drawing goes through all of them. */
+/** How often the page renders while keys are loading. Each render iterates over all of them. */
 const drawingMs = 400;
 const retryMs = 1_000;
 
@@ -90,7 +90,9 @@ export class KeyFeed {
       this.#follow(this.scope);
   }
 
-  /** Returns the start of a value that the index has no room for, or undefined while it is being read. */
+  /**
+   * Returns the start of a value that doesn't fit in the index, or undefined while it is loading.
+   */
   startOf({ key, kv }: Entry): ByteString | undefined {
     if (this.#starts.has(kv)) return this.#starts.get(kv);
     if (this.#starts.size === startsMax) this.#starts.clear();
@@ -192,7 +194,10 @@ export class KeyFeed {
       await this.#countRest(index, { from, to: range.to }, at);
   }
 
-  /** Counts the keys that have no room, and jumps from folder to folder, so that the user can open each of them. */
+  /**
+   * Counts the keys that don't fit in the index, skipping from folder to folder so that the user
+   * can open each one.
+   */
   async #countRest(index: KeyIndex, { from, to }: KeyRange, at: At): Promise<void> {
     const first = (start: ByteString) =>
       this.#options.client.range(selectorOf({ from: start, to }), {

@@ -8,7 +8,7 @@ export interface Entry {
   /** The key as the page shows it. */
   readonly name: string;
   readonly kv: KeyValue;
-  /** False if the value of `kv` was left out, for lack of room. */
+  /** False if the value of `kv` was omitted to stay within the size limit. */
   readonly hasValue: boolean;
   readonly isInternal: boolean;
 }
@@ -19,7 +19,7 @@ export interface IndexLimits {
   readonly characters: number;
 }
 
-/** Returns true for the keys of programs: of locks, jobs, leases and reboots, schemas, and the descriptions of documents. */
+/** Returns true for the keys of locks, jobs, leases, reboots, schemas and document metadata. */
 export function isInternal({
   wireKey,
   wireValue,
@@ -72,7 +72,7 @@ export class KeyIndex {
     return this.#limits.keys - this.#entries.length;
   }
 
-  /** Called after the last key that has room was read. */
+  /** Called after reading the last key that fits. */
   cut(more: number, laterFolders: ReadonlyMap<ByteString, number>): void {
     this.#more = more;
     this.#laterFolders = laterFolders;

@@ -1,7 +1,10 @@
 import type { WatchSelector } from '@lockstep/client';
 import { arrayFromBytes, type ByteString, fromKeyEnd, prefixEnd } from '@lockstep/client/protocol';
 
-/** The keys from `from` up to, but without, `to`. `to` is `fromKeyEnd` if the range has no end. */
+/**
+ * The keys from `from` (inclusive) to `to` (exclusive). `to` is `fromKeyEnd` for an unbounded
+ * range.
+ */
 export interface KeyRange {
   readonly from: ByteString;
   readonly to: ByteString;

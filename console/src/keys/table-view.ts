@@ -102,7 +102,10 @@ function tableRow(console: Console, row: Row, at: number): TemplateResult {
     </div>`;
 }
 
-/** Gives the focus to the table instead of a link or a switch, which shows another key when the rows change. */
+/**
+ * Focuses the table rather than a link or toggle, which would belong to another key once the rows
+ * change.
+ */
 function keepFocus(event: Event): void {
   event.preventDefault();
   document.getElementById('key-rows')?.focus({ preventScroll: true });
@@ -195,7 +198,7 @@ function onKey(event: KeyboardEvent, console: Console): void {
   event.preventDefault();
 }
 
-/** Moves the keyboard's choice to a row, and scrolls it into view. */
+/** Moves the keyboard selection to a row and scrolls it into view. */
 function activate({ keys }: Console, box: HTMLElement, at: number): void {
   keys.active = Math.max(0, Math.min(keys.listing.rows.length - 1, at));
   const top = keys.active * rowHeight();

@@ -7,10 +7,12 @@ import { icon } from '../page/icons.ts';
 import { countText } from '../page/wording.ts';
 import { type Folder, folderName, isFolder, type Row } from './listing.ts';
 
-/** The table lists all folders; the tree draws only so many in each. */
+/** The most subfolders that the tree shows per folder. The table lists all of them. */
 const foldersMax = 100;
 
-/** A shortcut for the pointer. The table reaches the same folders, so the tree is one stop of the Tab key. */
+/**
+ * A shortcut for mouse users. The table reaches the same folders, so the tree is a single tab stop.
+ */
 export function treePanel(console: Console): TemplateResult {
   const { keys } = console;
   const { rows, count } = keys.contentOf(emptyBytes);

@@ -14,7 +14,7 @@ export const leasesShown = 100;
 
 export interface ShownLease {
   readonly id: LeaseId;
-  /** What people know it by: its lock with the identity of the client, or its first key. */
+  /** The display name: its lock and the client's identity, or its first key. */
   readonly name: string;
   readonly grantedSeconds: number;
   /** Undefined if the user may not read all of the keys. */

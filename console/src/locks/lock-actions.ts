@@ -15,7 +15,7 @@ const outcomes: Readonly<Record<FreeOutcome, string>> = {
   removed: 'no longer holds the lock but may still be running. Stop that process.',
 };
 
-/** A leader is not released, because it would campaign again at once. */
+/** A leader can't be released, because it would immediately campaign again. */
 export function isHolder(client: LockClient): client is LockHolder {
   return !('inOffice' in client);
 }
@@ -49,7 +49,10 @@ export function release(name: string, holder: LockHolder): Action {
   };
 }
 
-/** Returns since when the first client has waited, if that is long. Candidates of an election may wait for ever. */
+/**
+ * Returns when the first waiter began waiting, if that was long ago. Election candidates may wait
+ * forever.
+ */
 export function longWaitOf({ kind, state }: ShownLock, now: number): number | undefined {
   const since = state?.waiting[0]?.since?.getTime();
   const isLong = kind !== 'election' && since !== undefined && now - since > longWaitMs;

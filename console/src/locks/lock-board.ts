@@ -13,7 +13,9 @@ export const locksShown = 100;
 const retryMs = 1_000;
 /** Minimum pause between two reads, so that a busy lock does not keep the page busy. */
 const pauseMs = 200;
-/** The same while no view shows the locks. They are then read only for the count of what needs attention. */
+/**
+ * The pause while no view shows the locks, when they are read only to count what needs attention.
+ */
 const hiddenPauseMs = 10_000;
 
 export interface ShownLock extends QueueId {
@@ -32,7 +34,7 @@ export interface LockBoardOptions {
   readonly client: Client;
   readonly user: CurrentUser;
   readonly changed: () => void;
-  /** While false, locks that change are read again only seldom. */
+  /** While false, changed locks are reread less often. */
   readonly isVisible: () => boolean;
 }
 

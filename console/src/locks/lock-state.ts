@@ -40,7 +40,7 @@ export async function lockStateOf(client: Client, { name, kind }: QueueId): Prom
     const mode = holders[0]?.mode === 'write' ? 'write' : 'read';
     return { title: `${mode} lock`, holders, waiting };
   }
-  // Of two jobs with one name, this is the one that a removal takes.
+  // If two jobs share a name, this is the one that would be removed.
   const [job] = kind === 'job' ? await jobsNamed(client, name) : [];
   if (job?.schedule?.kind === 'command') return { title: 'command', holders: [], waiting: [], job };
   if (kind === 'election' || kind === 'job') {

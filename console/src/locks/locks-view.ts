@@ -80,7 +80,7 @@ function lockRows(console: Console, lock: ShownLock): TemplateResult {
 
 function holderCells(console: Console, name: string, one: LockClient): TemplateResult {
   const lease = console.locks.leaseOf(one.lease);
-  // The record of a lock has only the time of the request, after which its holder may have waited.
+  // A lock's record has only the request time, and the holder may have waited after that.
   const isExact = !isHolder(one) || 'weight' in one;
   return html`
     <td>${clientLink(one)}</td>

@@ -1,4 +1,4 @@
-/** The functions of the recipes, which are loaded when a lock or a job exists. The command calls the same. */
+/** The recipe functions, loaded once a lock or a job exists. The CLI calls the same ones. */
 export {
   inspectElection,
   pauseJob,

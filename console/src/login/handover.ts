@@ -28,7 +28,7 @@ export function handOver({ name, password }: Credentials): void {
     sessionStorage.setItem(storageKey, `${cookie} ${base64(xor(plain, pad))}`);
     setCookie(cookie, base64(pad), padSeconds);
   } catch {
-    // The browser forbids the storage, so the next page asks for the password.
+    // The browser blocks storage, so the next page asks for the password.
   }
 }
 

@@ -21,7 +21,7 @@ export function chartPath(points: readonly ChartPoint[], area: ChartArea, gapMs:
     if (value === undefined) continue;
     const x = ((timeMs - fromMs) / (toMs - fromMs)) * width;
     const y = height * (1 - value / (valueMax || 1));
-    // The line to the same place draws a dot for a point between two gaps.
+    // A zero-length line draws a dot for a point between two gaps.
     path += timeMs - lastMs > gapMs ? `M${place(x, y)}h0` : `L${place(x, y)}`;
     lastMs = timeMs;
   }

@@ -84,7 +84,7 @@ function own(status: StatusResult): TemplateResult {
   const row = (name: string, text: string | TemplateResult) =>
     html`<dt>${name}</dt><dd>${text}</dd>`;
   const { stateBytes, quotaBytes, liveBytes } = status;
-  // A gateway before an etcd has no state of its own.
+  // A gateway in front of etcd has no state of its own.
   if (status.clusterVersion === 0) return html``;
   return html`
     <div class="bar"><h2>${status.name} <span class="quiet">details, updated every 2 seconds</span></h2></div>

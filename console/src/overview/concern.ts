@@ -1,16 +1,16 @@
 import type { Action } from '../actions/action.ts';
 import type { Address } from '../page/address.ts';
 
-/** Something that does not get better without a person. */
+/** A problem that needs an operator. */
 export interface Concern {
   /** `bad` if something has failed, `warn` if something waits. */
   readonly level: 'bad' | 'warn';
   /** `Host db-1 has failed` */
   readonly title: string;
   readonly address: Address;
-  /** The text of the link to the address, which stands in for missing actions. */
+  /** The text of the link to the address, shown if there are no actions. */
   readonly link?: string | undefined;
-  /** Why, and what follows. */
+  /** The cause and the consequences. */
   readonly detail: string;
   /** Milliseconds since the Unix epoch. */
   readonly since: number | undefined;

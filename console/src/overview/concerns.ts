@@ -6,7 +6,9 @@ import { alarmMeanings } from '../members/notices-view.ts';
 import { viewAddress } from '../page/address.ts';
 import type { Concern } from './concern.ts';
 
-/** Returns what needs a person: failures first, and otherwise members, hosts, jobs and locks. */
+/**
+ * Returns what needs an operator: failures first, then in the order members, hosts, jobs, locks.
+ */
 export function concernsOf({ cluster, fleet, locks, now }: Console): Concern[] {
   return [
     ...memberConcerns(cluster),
@@ -16,7 +18,7 @@ export function concernsOf({ cluster, fleet, locks, now }: Console): Concern[] {
   ].sort((a, b) => Number(b.level === 'bad') - Number(a.level === 'bad'));
 }
 
-/** The page can do nothing for a member, so each of these says what to do. */
+/** The console has no actions for members, so each concern says what to do. */
 function memberConcerns({ status, members, down }: ClusterBoard): Concern[] {
   const concern = (title: string, detail: string, since?: number): Concern => ({
     level: 'bad',

@@ -15,7 +15,7 @@ import { concernsOf } from './concerns.ts';
 
 const concernsShown = 30;
 
-/** Shows what needs a person, then the size of everything, and what was done last. */
+/** Shows what needs an operator, then the totals and the latest actions. */
 export function overviewPanel(console: Console): TemplateResult {
   const concerns = concernsOf(console);
   const gaps = gapsOf(console);
@@ -53,7 +53,7 @@ function isUnused({ isChecking, keys, fleet, locks }: Console): boolean {
   );
 }
 
-/** Says what the page could not look at. */
+/** Lists what the console was unable to check. */
 function gapsOf({ currentUser, cluster, locks, fleet, fleetFault, lostAt }: Console): string[] {
   if (lostAt !== undefined) return ['Changes since the connection was lost are not shown.'];
   if (currentUser.isLimited)

@@ -26,7 +26,7 @@ export interface Address {
   readonly folder: ByteString;
   readonly key: ByteString | undefined;
   readonly search: string;
-  /** The start of the keys to read, in a store with more keys than the page lists. */
+  /** The key prefix to read if the store has more keys than the page can list. */
   readonly prefix: ByteString | undefined;
   /** Whether the keys of locks, leases and reboots are shown. */
   readonly internal: boolean;
@@ -99,7 +99,7 @@ export function addressOf(fragment: string): Address {
 function encoded(bytes: ByteString): string {
   const percent = (byte: string): string =>
     `%${byte.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')}`;
-  // Chat programs take a full stop or a colon at the end for punctuation.
+  // Chat apps treat a trailing period or colon as punctuation.
   return bytes.replace(/[^\w./:@~-]|[.:]$/g, percent);
 }
 

@@ -5,7 +5,7 @@ export function drawWith(drawPage: () => void): void {
   draw = drawPage;
 }
 
-/** Draws the page in the next frame, once for all changes in between. */
+/** Renders the page in the next frame, batching all changes until then. */
 export function redraw(): void {
   frame ??= requestAnimationFrame(drawNow);
 }

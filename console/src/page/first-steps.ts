@@ -6,7 +6,7 @@ interface FirstStep {
   readonly gives: string;
   /** What the page will show. */
   readonly shows: string;
-  /** The first step of the manual for this use. */
+  /** The manual's first step for this use case. */
   readonly command: string;
   /** Where to run the command. */
   readonly where: string;
@@ -53,7 +53,7 @@ export function emptyPage(use: Use, title: string): TemplateResult {
   return html`<p><strong>${title}</strong></p><p>${gives} ${shows}</p><pre>${command}</pre><p>${where}</p>`;
 }
 
-/** Offers the four uses, while the store has none of them. */
+/** Suggests the four use cases while the store has none of them. */
 export function usesList(): TemplateResult {
   const uses = Object.keys(firstSteps) as Use[];
   return html`<ul class="uses">${uses.map((use) => {

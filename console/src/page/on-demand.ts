@@ -1,6 +1,6 @@
 import { redraw } from './drawing.ts';
 
-/** A module that is loaded when it is first needed. build.js makes a file of each `import()`. */
+/** A lazily loaded module. build.js emits one file per `import()`. */
 export class OnDemand<Module> {
   readonly #import: () => Promise<Module>;
   #loading: Promise<Module> | undefined;

@@ -31,7 +31,7 @@ export function checkbox(
       @change=${(event: Event) => set((event.target as HTMLInputElement).checked)}>${label}</label>`;
 }
 
-/** A button whose label is only for screen readers where there is no room for it. */
+/** A button whose label is visible only to screen readers when space is tight. */
 export function tool(name: Icon, label: string, click: () => void, kind = ''): TemplateResult {
   return html`
     <button type="button" class="tool ${kind}" title=${label} @click=${click}
@@ -40,7 +40,7 @@ export function tool(name: Icon, label: string, click: () => void, kind = ''): T
 
 export const readOnlyText = 'Read-only: you do not have permission to change this.';
 
-/** Like {@link tool}, but disabled for a user who may not write. */
+/** Like {@link toolButton}, but disabled for a user without write permission. */
 export function writingTool(
   mayWrite: boolean,
   ...[name, label, click, kind = '']: Parameters<typeof tool>
@@ -67,7 +67,7 @@ export function columnHeads(...names: readonly string[]): TemplateResult {
   return html`<thead><tr>${names.map((name) => html`<th scope="col">${name}</th>`)}<th scope="col"><span class="hidden">Actions</span></th></tr></thead>`;
 }
 
-/** Shows the rest of a lease. `endsAt` is a time of `performance.now()`. */
+/** Shows a lease's remaining time. `endsAt` is a `performance.now()` timestamp. */
 export function timeLeft(lease: {
   readonly grantedSeconds: number;
   readonly endsAt: number;

@@ -3,7 +3,7 @@
 /** The address of the member that has served the page, with a slash at its end. */
 export const pageBase = new URL('.', location.href).href;
 
-/** Below a path, the page is behind a proxy. It then stays there, and does not go to the addresses of the members. */
+/** A page under a subpath is behind a proxy, so it never connects to the members' own addresses. */
 export const isBelowPath = pageBase !== `${location.origin}/`;
 
 const [name = '', colour = 'blue'] = (document.documentElement.dataset.label ?? '').split(':');

@@ -37,7 +37,10 @@ export function textPreview(text: string, charactersMax = 120): string {
   return text.length > charactersMax ? `${line}…` : line;
 }
 
-/** Like {@link textPreview}, but marks white space around a value of one line, which is seldom meant. */
+/**
+ * Like {@link textPreview}, but marks whitespace around a single-line value, which is rarely
+ * intended.
+ */
 export function valuePreview(text: string, charactersMax = 120): string {
   const isPlain = text.length > charactersMax || /[\r\n]/.test(text.trim());
   return textPreview(isPlain ? text : text.replace(/^\s+|\s+$/g, shownSpaces), charactersMax);
@@ -63,8 +66,8 @@ function textOfBegin(begin: ByteString): string | undefined {
   return undefined;
 }
 
-// Control characters, characters that change the text direction, and spaces that look like the usual one. Persian words and
-// emoji need the joiners, so those are unseen only beside ASCII.
+// Control characters, text direction marks, and spaces that look like a regular space. Persian
+// words and emoji need joiners, so those count as invisible only next to ASCII.
 const unseen = /(?! |(?<=\P{ASCII})[\u200c\u200d]\P{ASCII})[\p{Cc}\p{Cf}\p{Z}]/gu;
 
 function visible(text: string): string {
@@ -141,11 +144,12 @@ export function shortId(id: string): string {
 
 /**
  * Converts an error to a sentence.
- * @param deed the attempted action, for the message "You are not allowed to ..." if the permission is missing.
+ * @param action what was attempted, for the message "You are not allowed to ..." if a permission is
+ * missing.
  */
 export function failureText(error: unknown, deed?: string): string {
   if (deed !== undefined && error instanceof DeniedError && error.code === 'permission_denied') {
-    // Members of 1.0 and 1.1 do not name the missing right.
+    // Members running 1.0 or 1.1 don't name the missing permission.
     const [, why = 'none of your roles permit it'] = error.message.split('denied; ');
     return `You are not allowed to ${deed}: ${why.replace('the user lacks', 'you need')}.`;
   }

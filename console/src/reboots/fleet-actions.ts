@@ -1,4 +1,4 @@
-/** The orders of `lockstep reboot` that the console can give. */
+/** The `lockstep reboot` operator requests that the console offers. */
 import type { Operator } from '@lockstep/reboot-coordinator';
 import { hostName, orderText, redCheckOf } from '@lockstep/reboot-coordinator/internal/description';
 import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';

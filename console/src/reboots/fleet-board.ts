@@ -18,7 +18,7 @@ import { type Reboot, rolloutsIn } from './timeline.ts';
 
 /** Minimum interval between two updates of the fleet view. */
 const updateMsMin = 100;
-/** The same while the page shows only the count of what needs attention. */
+/** The interval while the page shows only the number of concerns. */
 const countMsMin = 5_000;
 const historyMax = 1_000;
 /** Minimum pause after an update, as a multiple of its duration. Keeps the page responsive for large fleets. */

@@ -127,7 +127,7 @@ function symptomConcern(symptom: Symptom, { status, hosts }: FleetPicture): Conc
   };
 }
 
-/** Hides the host's other grave problems, which have their own cards. */
+/** Hides the host's other severe problems, which have their own cards. */
 function withFirst(first: HostProblem, { problems = [] }: HostStatus): HostProblem[] {
   return [first, ...problems.filter(({ kind }) => !graveKinds.includes(kind))];
 }
@@ -164,7 +164,7 @@ export function hostConcern(host: HostStatus, now: number): Concern | undefined 
   return concern('is overdue', detail);
 }
 
-/** Why a host that has not failed gets no reboot. Completes "Host web-1" and "4 hosts". */
+/** Why a host that hasn't failed isn't rebooting. Each text follows "Host web-1" or "4 hosts". */
 const warnings: Partial<Record<HostProblem['kind'], readonly [one: string, several: string]>> = {
   absent: ['is not connected', 'are not connected'],
   red: ['is down', 'are down'],

@@ -32,7 +32,7 @@ export interface GroupPicture {
   readonly status: GroupStatus;
   /** Sorted by name, so that a cell does not move when its state changes. */
   readonly hosts: readonly HostStatus[];
-  /** Says how many slots are taken, and by what other than a reboot. */
+  /** Says how many slots are in use, and by what, if not by reboots. */
   readonly slots: string;
 }
 
@@ -75,7 +75,7 @@ function slotsText({ taken, slots }: GroupStatus, hosts: readonly HostStatus[]):
     if (absent > 0) parts.push(`${countOf(absent, 'host')} not connected`);
     if (down > 0) parts.push(`${countOf(down, 'host')} down`);
   }
-  // Free slots beside waiting hosts need an explanation.
+  // Explain why hosts are waiting although slots are free.
   const [wider] = hosts.flatMap(({ whyNot: [block] = [] }) =>
     (block?.kind === 'fleet_full' || block?.kind === 'zone_full') && !block.isLasting ? block : [],
   );

@@ -27,7 +27,7 @@ import { hostDetail, signIcon, withHostLinks } from './host-view.ts';
 import { progress, timeline } from './rollout-view.ts';
 import { ended } from './timeline.ts';
 
-// Orders must also work when the member that has served the page is gone.
+// Preload, so that actions still work if the member that served the page goes down.
 operatorCode.load().catch(() => {});
 
 /** Maximum number of fleet-wide reasons to show; others are only counted. */
@@ -108,7 +108,7 @@ function board(console: Console, fleet: FleetBoard, picture: FleetPicture): Temp
     const isIncident = incidents.some((one) => one.version === version);
     return notice(text, versionActions(version, status), isIncident ? 'notice' : 'quiet');
   };
-  // Hosts that wait for their turn are no news.
+  // Routine waits for a slot aren't worth showing.
   const blocks = picture.status.blocks.filter(
     ({ kind, isLasting }) => kind !== 'fleet_full' || isLasting,
   );
@@ -266,7 +266,7 @@ function cell(host: HostStatus, { tabbed, fleet: { chosen }, picture }: Shown): 
   );
 }
 
-/** Returns what is wrong with a host whose state does not say so. */
+/** Returns a problem that the host's state doesn't reveal. */
 function doubtOf({ grant, problems, unfitCause }: HostStatus): string | undefined {
   if (grant !== undefined) return undefined;
   if (firstOf(problems, 'red')) return unfitCause ? 'out of rotation' : 'check failing';

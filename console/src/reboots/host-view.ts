@@ -40,7 +40,8 @@ function hostLink(host: HostStatus): TemplateResult {
 /** Returns a reason with a link for each host that it names. Names in quotes are those of groups and zones. */
 export function withHostLinks(message: string, { hosts }: FleetPicture): unknown[] {
   const words = message.split(/("[^"]*"|[\w-]+(?:\.[\w-]+)*)/);
-  // A host can be named like a word of the sentence, but hardly with a digit, a dash or a dot.
+  // A host's name may equal an ordinary word in the sentence, but hardly if it has a digit, dash or
+  // dot.
   const isName = (word: string, at: number): boolean =>
     at % 2 === 1 && (/[\d.-]/.test(word) || /[:,] $/.test(words[at - 1] ?? ''));
   return words.map((word, at) => {

@@ -1,2 +1,2 @@
-/** Is loaded with the view of the fleet, or for the first order. The command gives its orders through the same class. */
+/** Loaded with the fleet view, or for the first operator request. The CLI uses the same class. */
 export { Operator } from '@lockstep/reboot-coordinator';

@@ -22,7 +22,7 @@ export interface Reboot {
   end?: Pick<HistoryEntry, 'kind' | 'at'>;
 }
 
-/** Returns a reboot as it is if its host holds no slot any more. */
+/** Returns the reboot as it appears once its host no longer holds a slot. */
 export function ended(reboot: Reboot): Reboot {
   const last = reboot.steps.at(-1);
   if (reboot.end !== undefined || last === undefined) return reboot;

@@ -27,7 +27,7 @@ export async function scopeOfChange(
   };
   for (const range of readable) {
     const kv = { key: '', value: '', createRevision: 0, modRevision, version: 0 };
-    // No key is empty, so the changes before this one begin with all of its revision.
+    // No key is empty, so reading back from this event includes the whole revision.
     let before: WatchEvent | undefined = new WatchEvent({ type: 'delete', kv });
     while (before?.revision === modRevision) {
       const options = { before, keysOnly: true, limit: 1_000 } as const;

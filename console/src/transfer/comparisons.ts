@@ -1,4 +1,4 @@
-/** What each kind of work on many keys compares. The command `lockstep` compares the same. */
+/** What each bulk operation compares. The CLI uses the same comparisons. */
 
 import type { Client } from '@lockstep/client';
 import { isReserved } from '@lockstep/client/internal';
@@ -40,13 +40,13 @@ export interface Choices {
   readonly format: DocumentFormat;
   /** For `restore`: the time to return to, in milliseconds since the Unix epoch. */
   readonly time: number | undefined;
-  /** In place of the time, if the store knows no times. */
+  /** Replaces the time if the store has no timestamps. */
   readonly revision?: number | undefined;
-  /** Whether to restore the known keys if the store no longer knows all. */
+  /** Whether to restore the keys that still have history, if others don't. */
   readonly isPartial: boolean;
 }
 
-/** Returns the folder or key that a job writes to. */
+/** Returns the folder or key that an operation writes to. */
 export function targetOf(job: Job, { to }: Choices): string {
   const isKey = job.kind !== 'undo' && job.exact === true;
   return isKey || to === '' || to.endsWith('/') ? to : `${to}/`;
@@ -158,7 +158,7 @@ export function undoing(
         for (const part of parts)
           for await (const pair of part.pairs()) if (keys.has(bytesFromArray(pair.key))) yield pair;
       },
-      // Each part reads any key at the revision.
+      // Any part can read any key at the revision.
       values: async (wanted) => (await parts[0]?.values(wanted)) ?? [],
     },
     includes: (one) => {

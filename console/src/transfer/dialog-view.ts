@@ -162,7 +162,7 @@ function timeFields(
   const typed = (event: Event) =>
     transfer.choose({ time: new Date(typedIn(event)).getTime() || undefined, revision: undefined });
   const option = ({ time: changedAt, revision: first, what }: Moment) => {
-    // The store knows the times of writes to the second, or not at all.
+    // Write timestamps have one-second resolution, if the store has them at all.
     const before =
       changedAt === undefined
         ? { time: undefined, revision: first - 1 }
@@ -218,7 +218,10 @@ function summaryOf(plan: Plan): string {
   );
 }
 
-/** Returns the key by whose name a value is hidden. A secret stays hidden when it is copied to a harmless name. */
+/**
+ * Returns the key whose name decides whether a value is masked. A secret stays masked when copied
+ * to a harmless name.
+ */
 function secretKeyOf(job: Job, key: ByteString): ByteString {
   return 'from' in job && isSecretName(job.from) ? (job.from as ByteString) : key;
 }

@@ -6,17 +6,17 @@ import { bytesOf, countOf, keyText } from '../page/wording.ts';
 const changesRead = 1_000;
 const momentsMax = 4;
 
-/** A second in which keys of a folder were changed, or a revision if the store knows no times. */
+/** A second in which a folder's keys changed, or a revision if the store has no timestamps. */
 export interface Moment {
   /** Milliseconds since the Unix epoch. */
   readonly time: number | undefined;
-  /** Of the first change. */
+  /** The revision of the first change. */
   readonly revision: number;
   /** `14 keys deleted by ada` */
   readonly what: string;
 }
 
-/** Returns the last moments, newest first, to which a user may want to return. @throws any error of a read. */
+/** Returns the latest restore points, newest first. @throws any read error. */
 export async function lastMoments(client: Client, prefix: string): Promise<Moment[]> {
   const options = { limit: changesRead, keysOnly: true };
   const { events, more } = await new KeyHistory(client).changes({ prefix }, options);

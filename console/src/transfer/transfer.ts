@@ -16,7 +16,7 @@ import { maskedText } from '../values/secrets.ts';
 import { type Choices, comparisonOf, type Job, targetOf, undoing } from './comparisons.ts';
 import { fileBytesMax } from './export.ts';
 
-/** Of further differences, the values are not kept in memory. */
+/** Values are kept in memory for only this many differences. */
 const shownMax = 200;
 const typingMs = 250;
 
@@ -85,7 +85,7 @@ export class Transfer {
     return this.#fault;
   }
 
-  /** True if the store did not know all keys of a chosen time. */
+  /** True if some keys had no history left for a chosen time. */
   get hasForgotten(): boolean {
     return this.#hasForgotten;
   }

@@ -69,7 +69,7 @@ function partsOf(text: string, other: string | undefined): Line['parts'] {
   return [lead, cut(text.slice(start, end), charactersMax), cut(text.slice(end), leadMax)];
 }
 
-/** Returns where a text starts and ends to differ from another, widened to whole words. */
+/** Returns the span in which one text differs from another, extended to whole words. */
 function changedSpan(text: string, other: string): readonly [number, number] {
   const common = Math.min(text.length, other.length);
   let [start, rest] = [0, 0];
@@ -82,7 +82,9 @@ function changedSpan(text: string, other: string): readonly [number, number] {
   return [start, text.length - rest];
 }
 
-/** Returns one line of each value. Of long texts, it has only the fields or lines in which they differ. */
+/**
+ * Summarizes each value in one line. For long texts, includes only the fields or lines that differ.
+ */
 export function changedParts(
   before: WireBytes | undefined,
   after: WireBytes | undefined,

@@ -29,7 +29,10 @@ export function compactJson(json: string): string {
   return tokensOf(json).join('');
 }
 
-/** Returns JSON in one line, with the spaces of a model of one line. @param json valid JSON. */
+/**
+ * Formats JSON on one line, with the same spacing as the single-line `model`. @param json valid
+ * JSON.
+ */
 export function oneLineLike(json: string, model: string): string {
   const inner = model.trim();
   const compact = compactJson(inner);

@@ -20,7 +20,7 @@ interface Edit {
   readonly lines: readonly string[];
 }
 
-/** Returns a text with the changes that two texts have made to a base. Where they collide, it has those of `mine`. */
+/** Performs a three-way merge. In a conflict, `mine` wins. */
 export function merge(base: string, mine: string, theirs: string): Merged {
   const lines = base.split('\n');
   const own = editsOf(lines, mine.split('\n'));
@@ -56,7 +56,7 @@ function editsOf(base: string[], changed: string[]): Edit[] {
     }
     at = to;
   }
-  // Neighbouring settings that were changed one for one are changes of their own.
+  // Adjacent settings that were replaced line for line count as separate changes.
   return edits.flatMap((edit) =>
     edit.lines.length === edit.to - edit.from
       ? edit.lines.map((line, n) => ({ from: edit.from + n, to: edit.from + n + 1, lines: [line] }))

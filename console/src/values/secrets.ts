@@ -30,7 +30,7 @@ const patterns = [
   new RegExp(String.raw`(${word}"\s{0,9}:\s{0,9})(?:\d+|${nested(5)})`, 'gi'),
   // A field of JSON inside a string of JSON.
   new RegExp(String.raw`(${word}\\"\s{0,9}:\s{0,9}\\")(?:[^"\\]|\\[^"])+`, 'gi'),
-  // The value after its name, as in the variables of Kubernetes.
+  // A value that follows its name, as in Kubernetes environment variables.
   new RegExp(String.raw`(${word}",\s{0,40}"value"\s{0,9}:\s{0,9}")(?:[^"\\]|\\.)+`, 'gi'),
   new RegExp(String.raw`(name: ["']?[\w.-]{0,80}${word}["']?\r?\n {0,40}value: )\S.*`, 'gi'),
   // A section or a list of YAML.
@@ -51,7 +51,7 @@ const patterns = [
   // A field of YAML between braces, and an element of XML.
   new RegExp(String.raw`([{,] ?[\w.-]{0,80}${word}: )(?:${string}|'[^']*'|[^,}\n]+)`, 'gi'),
   new RegExp(String.raw`(<[\w.-]{0,80}${word}>)[^<]+(?=</)`, 'gi'),
-  // Tokens that tell their kind.
+  // Tokens with a recognizable prefix.
   /()\b(?:eyJ[\w-]{8,}\.[\w-]{8,}\.[\w-]+|(?:gh[pousr]_|github_pat_|glpat-|xox[abprs]-|[sr]k_(?:live|test)_|sk-)[\w-]{16,}|AKIA[A-Z\d]{16})/g,
   /(Bearer )[\w.~+/=-]{12,}/g,
 ];
@@ -79,7 +79,7 @@ export function maskedText(text: string, key = ''): Masked {
   return { text: patterns.reduce((rest, one) => rest.replace(one, hide), text), secrets };
 }
 
-/** Like {@link maskedText}. Bytes that are no text are hidden only by the name of their key. */
+/** Like {@link maskedText}. Binary values are masked based on the key name only. */
 export function maskedValue(
   value: ByteString,
   key: ByteString,

@@ -42,7 +42,10 @@ export function show(bytes: ByteString, form: ValueForm): Shown {
   return { text: isOneLine(text) ? indentJson(text) : text };
 }
 
-/** @param model the value from which the text was made. The result has its line breaks, and JSON of one line stays so. */
+/**
+ * @param model the original value. The result keeps its line breaks, and single-line JSON stays on
+ * one line.
+ */
 export function parse(typed: string, form: ValueForm, model: ByteString | undefined): Typed {
   if (form === 'hex') return parseHex(typed);
   if (form === 'base64') return parseBase64(typed);

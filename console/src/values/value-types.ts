@@ -38,8 +38,8 @@ export class ValueTypes {
   }
 
   /**
-   * Returns the type that `LiveDocument` and an export give to a value, such as `text` or `boolean`.
-   * Undefined for other bytes than text, until the shapes are read, and if the user may not read them.
+   * Returns the type that `LiveDocument` and exports give a value, such as `text` or `boolean`.
+   * Undefined for binary values, until the shapes are loaded, or if the user may not read them.
    */
   of({
     wireKey: key,
@@ -82,7 +82,7 @@ export class ValueTypes {
     this.#reading?.abort();
     const reading = new AbortController();
     this.#reading = reading;
-    // One reading serves all rows that are drawn together.
+    // A single read serves all rows that are rendered together.
     queueMicrotask(() => {
       if (!reading.signal.aborted) this.#follow(reading.signal).catch(() => {});
     });

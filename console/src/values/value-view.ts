@@ -45,12 +45,12 @@ function coloured(json: string): unknown[] {
   });
 }
 
-/** Returns true for text that a reader could take for another type, such as `false` or `1.10`. */
+/** Returns true for a string that looks like another type, such as `false` or `1.10`. */
 export function isDisguisedText({ wireValue }: KeyValue, type: string | undefined): boolean {
   return type === 'text' && typeof wireValue === 'string' && typeOf(valueIn(wireValue)) !== 'text';
 }
 
-/** The text "false" gets no switch, because a program that tests it finds it true. */
+/** The string "false" gets no toggle, because a program would treat it as truthy. */
 export function hasSwitch(kv: KeyValue, type: string | undefined): boolean {
   return flagOf(kv) !== undefined && !isDisguisedText(kv, type);
 }

@@ -56,7 +56,7 @@ export class AppHost implements Host {
     const { agentCheck, app } = this.#options;
     agentCheck.setDrained(true);
     const end = performance.now() + drainMsMax;
-    // The second look comes after the proxy has read the answer.
+    // The second poll happens after the proxy has read the response.
     for (let idleLooks = 0; idleLooks < 2; await sleep(healthEveryMs / 2)) {
       if (signal.aborted || performance.now() > end)
         return { isDone: false, why: 'the proxy is still sending requests' };
@@ -71,7 +71,7 @@ export class AppHost implements Host {
     return { isDone: true };
   }
 
-  /** Green when the app responds and has received requests from the proxy again. */
+  /** Passes once the app responds and is receiving requests from the proxy again. */
   async check(_: readonly string[], signal: AbortSignal): Promise<CheckResult> {
     try {
       const { status, body } = await get(this.#options.port, '/', healthMsMax, signal);

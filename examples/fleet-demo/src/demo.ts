@@ -121,7 +121,10 @@ export class Demo {
     for (const machine of this.machines) if (failed.includes(machine.name)) machine.restart();
   }
 
-  /** Orders the reboot of repaired hosts, as `lockstep reboot now` does. After a failure, a host would wait for minutes. */
+  /**
+   * Requests a reboot of the repaired hosts, like `lockstep reboot now`. Otherwise a failed host
+   * would wait for minutes.
+   */
   async hurry({ hosts }: FleetStatus): Promise<void> {
     for (const { id, whyNot = [] } of hosts) {
       if (whyNot.some(({ kind }) => kind === 'later'))

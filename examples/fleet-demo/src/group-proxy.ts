@@ -17,8 +17,9 @@ interface Backend {
 }
 
 /**
- * A round-robin proxy for the hosts of one group. Counts the requests, and checks continuously which hosts are ready.
- * Like HAProxy with `agent-check`, it also asks each host's agent. Does not retry: a request fails if the host does not respond.
+ * A round-robin proxy for one group's hosts. It counts requests and health-checks the hosts
+ * continuously. Like HAProxy with `agent-check`, it also polls each host's agent. It doesn't retry,
+ * so a request fails if the host doesn't respond.
  */
 export class GroupProxy {
   readonly name: string;

@@ -10,7 +10,7 @@ export interface BootSettings extends AppFacts {
 
 export interface Ports {
   readonly app: number;
-  /** Where the proxy asks the agent whether to send requests. */
+  /** The port on which the proxy health-checks the agent. */
   readonly agent: number;
 }
 

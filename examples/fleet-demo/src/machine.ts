@@ -81,7 +81,7 @@ export class Machine {
     });
   }
 
-  /** Boots the same version again, as after a repair by a person. */
+  /** Boots the same version again, as after a manual repair. */
   restart(): void {
     this.#child?.kill('SIGKILL');
   }

@@ -3,7 +3,7 @@ import type { FleetPolicy, GroupPolicy } from '@lockstep/reboot-coordinator';
 export interface Pace {
   /** The time that a machine is off during a reboot. */
   readonly offMs: number;
-  /** The time for which checks must be green before the slot is released. */
+  /** How long the checks must pass before the slot is released. */
   readonly soakMs: number;
   /** The time after a boot within which the checks must pass. */
   readonly verifyWithinMs: number;
@@ -29,7 +29,10 @@ export const groups: readonly DemoGroup[] = [
 
 export const fleetLimit = 2;
 
-/** The first failure stops the group. With {@link fleetPolicy}, it also blocks the version in all groups. */
+/**
+ * The first failure halts the group's rollout. With {@link fleetPolicy}, it also blocks the version
+ * in all groups.
+ */
 export function groupPolicy(
   { limit, hosts }: DemoGroup,
   pace: Pace,

@@ -4,7 +4,7 @@ export interface Output {
   readonly text: string;
 }
 
-/** A text that stands in a row of the screen for some time. */
+/** Text that stays on one row of the screen for a period. */
 export interface Span {
   readonly row: number;
   readonly text: string;

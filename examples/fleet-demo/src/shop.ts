@@ -29,7 +29,10 @@ export class Shop {
     this.#say = say;
   }
 
-  /** Resolves when the settings are written and followed. The job and the lock go on until {@link stop}. */
+  /**
+   * Resolves once the settings are written and watched. The job and the lock run until
+   * {@link stop}.
+   */
   async start(): Promise<void> {
     const [first] = this.#clients as [Client];
     for (const [name, value] of changes) await first.put(folder + name, value);

@@ -1,7 +1,7 @@
 /** Returns a signal that aborts at Ctrl-C, or when the terminal is gone. */
 export function stopSignal(): AbortSignal {
   const stop = new AbortController();
-  // npm passes Ctrl-C on, so it arrives twice. The second one must not cut off the cleaning up.
+  // npm forwards Ctrl-C, so it arrives twice. The second one must not interrupt the cleanup.
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     process.on(signal, () => stop.abort(new Error(`stopped by ${signal}`)));
   }

@@ -1,4 +1,4 @@
-// Entry point of `npm run demo`: all four uses alive in one console, until Ctrl-C.
+// Entry point of `npm run demo`: runs all four use cases in one console until Ctrl-C.
 import { EventEmitter, once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -11,7 +11,7 @@ import { messageOf, stopSignal } from './stop-signal.ts';
 import { hasEnded, type Update } from './update.ts';
 
 const pollMs = 500;
-/** Time to open the console before the first update, and to read between two. */
+/** Time to open the console before the first update, and to read between updates. */
 const breakMs = 5_000;
 
 if (process.argv.length > 2) {
@@ -110,7 +110,7 @@ async function rollOut(update: Update, demo: Demo, signal: AbortSignal): Promise
     const status = await demo.status();
     if (status === undefined) continue;
     if (hasEnded(update, status, demo)) break;
-    // If the leader was killed just now, the next look tries again.
+    // If the leader was just killed, the next poll retries.
     if (!isBad) await demo.hurry(status).catch(() => {});
   }
   say(

@@ -26,12 +26,12 @@ export interface Rollout {
 
 const pollMs = 200;
 const updateMsMax = 80_000;
-/** The rollout is treated as stopped if no host begins to reboot for this time. */
+/** The rollout counts as halted if no host starts rebooting for this long. */
 const quietMs = 2_000;
 const doneBeforeKill = 3;
 const moving: readonly HostState[] = ['granted', 'draining', 'rebooting', 'verifying'];
 
-/** Publishes the version, and waits until all hosts run the version, or until the breaker has stopped the rollout. */
+/** Publishes the version, and waits until all hosts run it or the rollout is halted. */
 export async function runUpdate(
   update: Update,
   demo: Demo,
@@ -79,7 +79,7 @@ export function doneWith({ version }: Update, { hosts }: FleetStatus): number {
   return hosts.filter((host) => host.state === 'done' && host.version === version).length;
 }
 
-/** Returns whether a good update is on all hosts, or a bad one is stopped. */
+/** Returns whether a good update has reached all hosts, or a bad one is blocked. */
 export function hasEnded(update: Update, status: FleetStatus, demo: Demo): boolean {
   return update.isBad ? isStopped(status) : isComplete(update, status, demo);
 }
@@ -88,7 +88,10 @@ function isComplete(update: Update, status: FleetStatus, demo: Demo): boolean {
   return doneWith(update, status) === status.hosts.length && demo.areAllInRotation;
 }
 
-/** Returns whether a host has failed, no host is rebooting, and breakers block all waiting hosts. */
+/**
+ * Returns whether a host has failed, none is rebooting, and all waiting hosts are held by a halt or
+ * a block.
+ */
 function isStopped({ hosts }: FleetStatus): boolean {
   const isHeld = hosts.every(
     ({ state, whyNot = [] }) =>

@@ -65,10 +65,10 @@ export function candidateIn(
 }
 
 /**
- * Returns whether the first candidate in the queue may lead. Otherwise it has to move to the end of the queue. The successor
- * chosen by the last leader has precedence, then the highest priority, then the longest wait. This is a strict order, so
- * candidates cannot move endlessly. Candidates behind a candidate of another program are ignored, because the latter leads as
- * soon as it is the first.
+ * Returns whether the first candidate in the queue may lead; if not, it must move to the back. The
+ * last leader's chosen successor comes first, then the highest priority, then the longest wait.
+ * This is a strict order, so candidates cannot rotate forever. Anyone behind a third-party
+ * candidate is ignored, because that candidate leads as soon as it reaches the front.
  */
 export function isToLead({ candidates, successor }: CandidateQueue): boolean {
   const [first, ...others] = candidates;

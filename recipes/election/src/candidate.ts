@@ -21,7 +21,7 @@ export interface CandidateRecord {
 export interface Candidate {
   readonly id: string;
   readonly kv: KeyValue;
-  /** Undefined for candidates of other programs, such as `etcdctl elect`. */
+  /** Undefined for third-party candidates, such as `etcdctl elect`. */
   readonly record: CandidateRecord | undefined;
 }
 
@@ -71,8 +71,8 @@ export function recordIn(kv: KeyValue): CandidateRecord {
 }
 
 /**
- * Returns whether the first candidate in the queue is the leader. Candidates of other programs have no record, and lead as soon
- * as they are the first.
+ * Returns whether the first candidate in the queue is the leader. Third-party candidates have no
+ * record, and lead as soon as they reach the front.
  */
 export function isInOffice({ record }: Candidate): boolean {
   return record === undefined || record.inOffice;

@@ -20,7 +20,7 @@ export class MissedRunError extends Error {
   /** True if the run started, but its leader was stopped or failed before the work was done. */
   readonly wasStarted: boolean;
 
-  /** @internal @param isCut true if there were more runs than `scheduledAt` has. */
+  /** @internal @param isCut true if more runs were missed than `scheduledAt` lists. */
   constructor(
     job: string,
     scheduledAt: readonly Date[],
@@ -47,7 +47,7 @@ export class OverdueRunError extends Error {
   readonly number: number;
   readonly runningMs: number;
 
-  /** @internal @param consequence what it means that the run goes on. */
+  /** @internal @param consequence describes the effect of the run continuing. */
   constructor(job: string, number: number, runningMs: number, consequence: string) {
     const seconds = Math.round(runningMs / 1_000);
     super(

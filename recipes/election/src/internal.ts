@@ -1,4 +1,4 @@
-/** Parts of jobs for the command and the console. They may change with any version. */
+/** Job internals for the CLI and the console. They may change in any release. */
 export { CommandRuns } from './jobs/command-runs.ts';
 export { claimHolderOf } from './jobs/job-claim.ts';
 export { claimText, type JobProblem, jobProblems } from './jobs/job-problems.ts';

@@ -89,7 +89,7 @@ const backoffMsMax = 10_000;
 const spreadMs = 500;
 /** A task that ends sooner has probably started something and returned. */
 const shortTermMs = 1_000;
-/** So many short terms in a row that are lost have no usual cause. */
+/** Losing this many short terms in a row indicates that something is wrong. */
 const shortLossesMax = 10;
 
 interface Candidacy<Value> {
@@ -117,7 +117,8 @@ export async function runTerms<Value>(
   let shortLosses = 0;
   const rights = new RightsGap(clock);
   while (!isStopped()) {
-    // The code after `run` may close what the first step of the stop still needs.
+    // Don't return yet: the code after `run` may close resources that the shutdown's first step
+    // still needs.
     if (stopping.aborted) return untilAborted(new LinkedController(signal, closing).signal);
     let term: Term<Value>;
     try {
@@ -187,7 +188,8 @@ export function taskOf<Value>(callbacks: LeaderCallbacks<Value>): LeaderTask<Val
     try {
       await Promise.race([starting, stopped]);
       await stopped;
-      // The promise of `onElected` may last until `onEnded` is called, or start the work only afterwards.
+      // The `onElected` promise may stay pending until `onEnded` is called, or may start its work
+      // only afterward.
       if (isStarting) await callbacks.onEnded(stop.reason);
       await starting;
     } finally {
@@ -275,7 +277,7 @@ async function serveTerm<Value>(
   const { reason } = term.lost;
   const onlyStopped = 'error' in outcome && isStopReason(outcome.error, stop.signal);
   const metOutage = 'error' in outcome && isOutage(outcome.error) && !term.lost.aborted;
-  // Also after a loss: the next campaign would wait for a key that still exists.
+  // Resign even after a loss, or the next campaign could wait behind a leftover key.
   await term.resign();
   return { wasLost, reason, outcome, onlyStopped, metOutage };
 }

@@ -2,10 +2,10 @@ import { type CallOptions, type Client, type LeaseOptions, Session } from '@lock
 import { leaseOptionRules, SharedSession } from '@lockstep/client/internal';
 import { abandon, type QueueEntry, WaitDeadline } from '@lockstep/locks/internal';
 
-/** The use of a session by one campaign, and by the term that follows it. */
+/** A reference to a session, held by one campaign and the term that follows it. */
 export interface SessionUse {
   readonly session: Session;
-  /** Ends the use, and deletes the entry unless that is done. Never rejects. */
+  /** Releases the session and deletes the entry if it still exists. Never rejects. */
   end(entry?: QueueEntry): Promise<void>;
 }
 
@@ -15,13 +15,13 @@ export type BeginSessionUse = (
   call: CallOptions,
 ) => Promise<SessionUse>;
 
-/** The keys of the candidate end with its lease. */
+/** Opens a dedicated session, so the candidate's keys are deleted with its lease. */
 export const ownSession: BeginSessionUse = async (client, lease, call) => {
   const session = await Session.open(client, { ...lease, ...call });
   return { session, end: () => session.close() };
 };
 
-/** All candidates of a client with the same options have one session. The last of them closes it. */
+/** A client's candidates share a session if they have the same options. The last one closes it. */
 export const sharedSession: BeginSessionUse = async (client, lease, { signal }) => {
   const shared = SharedSession.of(client, 'jobs', lease);
   shared.users++;
@@ -43,7 +43,7 @@ export const sharedSession: BeginSessionUse = async (client, lease, { signal }) 
   }
 };
 
-/** Returns those options of a candidate that belong to its lease. */
+/** Picks the lease options out of a candidate's options. */
 export function leaseOptionsIn(options: LeaseOptions): LeaseOptions {
   const names = Object.keys(leaseOptionRules) as (keyof LeaseOptions)[];
   return Object.fromEntries(names.map((name) => [name, options[name]]));

@@ -28,7 +28,7 @@ export class Term<Value = string> extends Lock {
     super({ session: sessionUse.session, places: [entry], guards: [entry.condition] });
     this.#parts = parts;
     const isOver = (): void => {
-      // Otherwise `resign` or `transferTo` ends the use of the session.
+      // Otherwise, `resign` or `transferTo` releases the session.
       if (this.#by === undefined && !this.isGivenUp) sessionUse.end(entry).catch(() => {});
     };
     if (this.lost.aborted) isOver();

@@ -94,7 +94,7 @@ for (const how of ['blocks the event loop', 'waits'] as const) {
   test(`a task that ${how} keeps its job until one TTL after maxMs, and learns of the loss first`, async (t) => {
     const [cluster, replicas] = await replicasOf(t);
     const held: boolean[] = [];
-    // This run would keep the shared lease for ever.
+    // This run would keep the shared lease forever.
     await replicas.start('other', daily, () => new Promise(nothing));
     await replicas.start('job', { ...daily, maxMs: 20_000 }, async (process, term) => {
       if (how !== 'waits') process.suspend('loop');

@@ -18,7 +18,7 @@ async function keysOf(client: Client): Promise<string[]> {
 }
 
 for (const schedule of [{ everyMs: 60_000 }, { cron: '* * * * *' }] as const) {
-  test(`runNow starts one run at once and does not change the schedule of ${Object.keys(schedule)}`, async (t) => {
+  test(`runNow starts one run immediately and does not change the schedule of ${Object.keys(schedule)}`, async (t) => {
     const cluster = await startCluster(t, 1);
     const [end, at, runs] = [new AbortController(), [] as number[], [] as number[]];
     t.after(() => end.abort());

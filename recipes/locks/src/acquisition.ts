@@ -122,10 +122,14 @@ export async function tryLock<Held>(request: LockRequest<Held>): Promise<Held | 
   }
 }
 
-/** Returns whether a failed attempt is repeated with the next session. That is safe, because nothing was held. */
+/**
+ * Returns whether to retry a failed attempt on the next session, which is safe because no lock was
+ * held.
+ */
 function isRepeated(error: unknown, source: SessionSource, outlastsOutage: boolean): boolean {
   if (source.outlastsLoss !== true) return false;
-  // An AmbiguousError comes from the grant of a lease that may exist, and then expires. An early DeadlineError is of a call.
+  // An AmbiguousError comes from a lease grant, and any such lease just expires. An early
+  // DeadlineError comes from a single call.
   return error instanceof LeaseLostError || (outlastsOutage && isOutage(error));
 }
 
@@ -195,7 +199,10 @@ async function takeIfFree(
   }
 }
 
-/** Leaves the queues to other clients, and rejects when the wait ends, at the latest with the closing client. */
+/**
+ * Leaves the queues, then rejects when the wait ends, which is at the latest when the client
+ * closes.
+ */
 function refuse(entries: readonly QueueEntry[], deadline: WaitDeadline): Promise<never> {
   abandon(entries);
   return deadline.untilEnded();

@@ -5,8 +5,8 @@ import type { LockSpec } from './lock-spec.ts';
 import { runsOf } from './reentry.ts';
 
 /**
- * So many waits of a client are in the queue of one lock. When a wait begins, and when it ends, its member looks at all
- * keys of the queue, so a burst of thousands would hold up all other clients.
+ * The most waiters that one client puts in a lock's queue. The member scans the whole queue
+ * whenever a wait starts or ends, so a burst of thousands would stall all other clients.
  */
 export const queuedWaitsMax = 100;
 
@@ -17,13 +17,13 @@ interface Line {
   queued: number;
   /** How many waits may be queued. */
   limit: number;
-  /** Admits the waits that are held back, the oldest first. */
+  /** Callbacks that admit the held-back waiters, oldest first. */
   held: Set<() => void> | undefined;
 }
 
 const ofClients = new WeakMap<Client, TransientMap<string, Line>>();
 
-/** The place of a wait among the waits of its client for the same lock. */
+/** A waiter's place among its client's waiters for the same lock. */
 export interface Admission {
   /** Resolves when the wait may enter the queue. Undefined if it may now. */
   readonly turn: Promise<void> | undefined;
@@ -33,7 +33,8 @@ export interface Admission {
 
 export function admit(client: Client, name: string, claims: readonly LockSpec[]): Admission {
   const runs = runsOf(client);
-  // Only a wait in the queue is found to be part of a deadlock, so those under a lock do not stand behind the others.
+  // Deadlock detection only sees queued waiters, so those that already hold a lock must not be held
+  // back behind the rest.
   const isOwn = runs.some((run) => claims.some((claim) => run.isUnder(claim)));
   const id = `${isOwn ? 'own' : runs.length > 0 ? 'nested' : 'plain'} ${name}`;
   const lines = linesOf(client);

@@ -9,17 +9,25 @@ import type { QueueEntry } from './queue-entry.ts';
 import { awaitingRuns, keysOf, type Run, runsOfCaller } from './reentry.ts';
 import type { WaitDeadline } from './wait-deadline.ts';
 
-/** Shorter waits cause no call. A task may also give up its wait by itself, with a timer of some seconds. */
+/**
+ * Shorter waits trigger no requests. This also gives a task a few seconds to time out on its own.
+ */
 const searchAfterMs = 8_000;
-/** From then on a wait is long. It is checked again at this interval, because its task may only await it later. */
+/**
+ * A wait counts as long after this time, and is rechecked at this interval because its task may
+ * only await it later.
+ */
 const longMs = 10_000;
-/** The budget of a wait. A circle of n locks takes n + 1 calls. */
+/** The request budget per wait. Finding a cycle of n locks takes n + 1 calls. */
 const callsMax = 8;
-/** One call of a search follows so many locks, and of each the newest waits. */
+/** Each search request follows up to this many locks, reading the newest waiters of each. */
 const locksMax = 16;
 const waitsMax = 200;
 
-/** The field in the value of a mutex entry with the keys of the mutexes whose tasks cannot end before this wait does. */
+/**
+ * The field in a mutex entry that lists the keys of the held mutexes whose tasks are blocked on
+ * this wait.
+ */
 const awaitedField = 'awaitedUnder';
 
 export interface Wait {
@@ -30,8 +38,9 @@ export interface Wait {
 }
 
 /**
- * Waits for `turns`. Ends the wait with an error if it certainly cannot succeed, because the caller waits for itself, or tasks
- * wait for each other's mutexes. That is only known for tasks that `run` has started. Warns of other long waits under a lock.
+ * Waits for `turns`, but fails the wait if it can never succeed because the caller is waiting for
+ * itself or tasks are waiting for each other's mutexes. This is only detectable for tasks started
+ * by `run`. Other long waits made while holding a lock get a warning.
  */
 export async function untilTurnOrDeadlock(turns: Promise<unknown>, wait: Wait): Promise<void> {
   const { client } = wait;
@@ -47,7 +56,7 @@ export async function untilTurnOrDeadlock(turns: Promise<unknown>, wait: Wait): 
     failure = { error };
     end();
   });
-  // The checks run in this function, because only it is awaited by the tasks of the caller.
+  // The checks must run here, because this is the only function that the calling tasks await.
   for (let check = 0; ; check++) {
     let cancel = (): void => {};
     await new Promise<void>((resolve) => {
@@ -67,9 +76,9 @@ export async function untilTurnOrDeadlock(turns: Promise<unknown>, wait: Wait): 
 }
 
 interface ClientChecks {
-  /** Resolves when the checks that were begun have ended. They take turns. */
+  /** Resolves when all checks started so far have finished. They run one at a time. */
   last: Promise<void>;
-  /** The number of long waits for each lock of which the client has warned. */
+  /** The number of long waits per lock that the client has warned about. */
   readonly warned: Map<string, number>;
 }
 
@@ -80,7 +89,7 @@ class CheckedWait {
   readonly #ofClient: ClientChecks;
   readonly #over = new AbortController();
   #callsLeft = callsMax;
-  /** The keys with which the checks that need calls were last begun. */
+  /** The keys that each store-querying check last ran with. */
   readonly #asked = { circle: '', reentry: '' };
   #warnedOf: string | undefined;
 
@@ -116,7 +125,10 @@ class CheckedWait {
     else warned.set(this.#warnedOf, others);
   }
 
-  /** Warns if the caller runs under a lock, or may. Many waits for one lock at the same time share a warning. */
+  /**
+   * Warns if the caller holds, or may hold, a lock. Concurrent waits for the same lock share one
+   * warning.
+   */
   #warn(): void {
     const { client, claims } = this.#wait;
     const task = runsOfCaller().findLast(({ locks }) => locks.length > 0)?.locks[0]?.name;
@@ -178,8 +190,9 @@ class CheckedWait {
   }
 
   /**
-   * Writes under which mutexes the caller waits. Then follows the waits for these mutexes to the mutexes under which they wait,
-   * and so on. All reads are at the revision of that write, so only the last wait of a circle to write finds it.
+   * Publishes which mutexes the caller holds while waiting, then follows the wait-for graph: from
+   * those mutexes to their waiters, to the mutexes they hold, and so on. All reads use that write's
+   * revision, so only the last waiter in a cycle to publish detects it.
    */
   async #findCircle(held: readonly string[]): Promise<Error | undefined> {
     const entries = this.#wait.entries.filter(({ rules }) => rules.kind === 'mutex');

@@ -14,11 +14,12 @@ export function isOutage(error: unknown): boolean {
 }
 
 /**
- * Returns a function that replaces the error of a closed client or session, whose stack shows who called `close`, by one that
- * shows the present caller. Other errors stay the same.
+ * Returns a function that replaces a ClosedError, whose stack shows who called `close`, with one
+ * that shows the current caller. Other errors pass through.
  */
 export function closedErrorHere({ closing }: Client): (error: unknown) => unknown {
-  // After an `await`, the stack can lack the caller. Before the client is closed, the error is not worth its time.
+  // Capture the stack now, since an `await` can lose the caller. That is only worth the cost once
+  // the client is closing.
   const here = closing.aborted ? new ClosedError() : undefined;
   return (error) => {
     if (!(error instanceof ClosedError)) return error;

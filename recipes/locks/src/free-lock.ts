@@ -103,7 +103,7 @@ async function untilDeleted(
   const either = over.signal;
   try {
     const watching = { key, startRevision: revision + 1, noPut: true, signal: either };
-    // After a compaction, only the time is left to wait for.
+    // After a compaction, just wait out the timeout.
     if ((await firstFound(client, watching, () => true)) === undefined)
       await pause(client.clock, waitMs, either);
   } catch (error) {

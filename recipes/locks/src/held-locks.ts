@@ -37,7 +37,10 @@ interface Holding {
   finish?: () => void;
 }
 
-/** Most locks are released before, and need no watch. A watch starts at the token of the lock, so it misses no event. */
+/**
+ * Most locks are released sooner and never need a watch. The watch starts at the lock's token, so
+ * it misses no events.
+ */
 const watchAfterMs = 100;
 const keysPerWatch = 64;
 const namesShownMax = 5;
@@ -132,7 +135,7 @@ export class HeldLocks {
     known.finish = holdInClose(client, { session, hasTask, isCaller, name });
   }
 
-  /** Names the locks that a plain `close()` takes from code that may still work under them. */
+  /** Warns about locks that a plain `close()` releases while code may still be relying on them. */
   #warnOfUnreleased(): void {
     const { client, endedBy } = this.#session;
     if (!client.closing.aborted || hasDrainTime(client) || endedBy !== 'close') return;
@@ -182,7 +185,7 @@ export class HeldLocks {
       if (known === undefined) continue;
       known.leave = () => {
         left.delete(lock);
-        // Later, because the next holder waits for the release.
+        // Deferred, so that it doesn't delay the release that the next holder is waiting for.
         if (left.size === 0)
           inBackground(() => this.#session.client.clock.after(0, () => stop.abort()));
       };
@@ -213,7 +216,7 @@ export class HeldLocks {
   }
 }
 
-/** Returns undefined for the entry of an election, which has no claim. */
+/** Returns undefined for an election's entry, which has no lock spec. */
 function nameOf({ rules }: QueueEntry): string | undefined {
   return (rules as Partial<LockSpec>).name;
 }
@@ -222,12 +225,12 @@ function queueOf(entry: QueueEntry): string {
   return nameOf(entry) ?? entry.rules.prefix.slice(0, -1);
 }
 
-/** Names the work under these locks, for people. */
+/** Returns a human-readable label for the work that holds these locks. */
 export function workUnder(names: readonly string[]): string {
   return `the task holding ${names.map((name) => JSON.stringify(name)).join(' and ')}`;
 }
 
-/** Reports the loss of a lock whose key is gone, or tells its holder to stop. */
+/** Reports a lock as lost if its key is gone or has been marked as freed. */
 function check(
   held: HeldLock | undefined,
   key: string,

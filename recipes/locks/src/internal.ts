@@ -1,4 +1,4 @@
-/** The queue of the locks, for other recipes. It may change with any version. */
+/** Lock queue internals for other recipes. They may change in any release. */
 
 // `onAbort` is the released name.
 export { whenAborted, whenAborted as onAbort } from '@lockstep/client/internal';

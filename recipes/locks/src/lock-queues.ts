@@ -6,7 +6,10 @@ import { type QueueId, queueOfEntry } from './name.ts';
 type WireBytes = KeyValue['wireKey'];
 type Named = readonly [name: string, entries: ReadonlyMap<WireBytes, string | undefined>];
 
-/** Finds the locks, semaphores and elections by the keys of their clients, and the jobs also by their records. */
+/**
+ * Discovers locks, semaphores and elections from their queue entries, and jobs from their records
+ * too.
+ */
 export class LockQueues {
   readonly #names = new Map<WireBytes, string>();
   /** By name: the keys of the entries, with the kind of each. */
@@ -59,7 +62,7 @@ export class LockQueues {
       .toSorted(([a], [b]) => (a < b ? -1 : 1))
       .flatMap(([name, entries]) => {
         const kinds = new Set(entries.values());
-        // Candidates of early 0.1 (f5000ef) have no kind, but their records have.
+        // Candidates from early 0.1 (f5000ef) have no kind, but their records do.
         if (kinds.has('election') || kinds.has('job')) kinds.delete(undefined);
         if (kinds.has('job')) kinds.delete('election');
         return [...kinds].map((kind) => ({ name, kind }));

@@ -6,7 +6,7 @@ import type { StaleEntries } from './stale-entry.ts';
 /** The rules for acquiring one lock: its queue, and conditions besides the position in the queue. */
 export interface LockSpec extends QueueRules {
   readonly name: string;
-  /** Unique across all kinds of locks. The read lock and the write lock of an `RwLock` have the same. */
+  /** Unique across all kinds of locks, but shared by an `RwLock`'s read and write locks. */
   readonly lock: string;
   /** Entries to remove before entering the queue. */
   readonly stale?: StaleEntries | undefined;
@@ -26,8 +26,8 @@ export interface LockSpec extends QueueRules {
   /** Admits the entry if that needs no wait. By default, a lock admits an entry that no older key blocks. */
   tryAdmit?(entry: QueueEntry, signal: AbortSignal): Promise<boolean>;
   /**
-   * Returns whether the entry cannot get the lock before one of these entries leaves. By default, that is so for all older
-   * entries.
+   * Returns whether the entry must wait for one of `others` to leave. By default, it waits for all
+   * older entries.
    */
   needs?(entry: QueueEntry, others: readonly string[], call: CallOptions): Promise<boolean>;
   /** Returns the condition that the entry holds the lock. By default, the entry must exist. */

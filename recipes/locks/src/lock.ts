@@ -64,7 +64,7 @@ export class Lock implements AsyncDisposable {
     this.keys = entries.map(({ key }) => key);
     this.token = entries[0]?.token ?? 0;
     const { keys, token } = this;
-    // Tasks take these methods out of the lock.
+    // Bound because tasks destructure these methods.
     this.txn = this.txn.bind(this);
     this.assertHeld = this.assertHeld.bind(this);
     this.#held = {
@@ -218,7 +218,7 @@ export class Lock implements AsyncDisposable {
   async #release(): Promise<boolean> {
     const wasHeld = !this.#isLost;
     const { places: entries, session } = this.#ownership;
-    // The keys go with the lease, which lasts for the delay after its loss.
+    // Let the keys expire with the lease, which outlives the loss by the handover delay.
     if (session.handoverDelayMs > 0 && session.remainingMs() <= 0) return false;
     // Send this request first, because the next holder waits for it.
     const left = leave(entries);

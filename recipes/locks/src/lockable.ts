@@ -156,7 +156,10 @@ export abstract class Lockable<
     return lock && { result: await runTask(lock, this[lockSpecsOf](), task, limit) };
   }
 
-  /** Tasks may have started a wait without awaiting it, such as for a mail. A client that is being closed lets it finish too. */
+  /**
+   * A task may request a lock without awaiting it, for example to send an email. A closing client
+   * lets that finish too.
+   */
   #keepOpen(): (() => void) | undefined {
     const { client } = this.session;
     const around = runsOf(client);
@@ -175,7 +178,10 @@ export abstract class Lockable<
   }
 }
 
-/** A wait that a job's task awaits ends at its time limit, or runs that have timed out would still get the lock. */
+/**
+ * A wait that a job's task awaits ends at the task's time limit. Otherwise, timed-out runs would
+ * still get the lock.
+ */
 function waitWithinTask<Held extends Lock>(
   request: LockRequest<Held> & WaitDetails,
 ): Promise<Held> {
@@ -190,7 +196,7 @@ function checkedRun(what: string, task: unknown, options: RunLimit): RunLimit {
   throw invalid(`the task must be a function, but got ${typeof task}`);
 }
 
-/** Returns the options for the wait, to which `maxMs` is unknown. */
+/** Strips `maxMs`, which is not a valid option for the wait. */
 function withoutLimit<Options extends RunLimit>(options: Options): Options {
   const isPlain = typeof options === 'object' && options !== null && options.maxMs === undefined;
   return isPlain ? options : { ...options, maxMs: undefined };

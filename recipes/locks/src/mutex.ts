@@ -78,7 +78,7 @@ export async function inspectMutex(client: Client, name: string): Promise<LockQu
   return { holder, waiting };
 }
 
-/** Returns the holder of a mutex. Reads the waiters only if the oldest key is no entry. */
+/** Returns a mutex's holder. Reads the waiters only if the oldest key is not a queue entry. */
 export async function holderOfMutex(client: Client, name: string): Promise<LockHolder | undefined> {
   const prefix = `${name}/`;
   const oldest = { sortTarget: 'create', sortOrder: 'ascend', limit: 1 } as const;

@@ -1,4 +1,7 @@
-/** Also an entry of its own, so that the console recognises queues without loading the locks. */
+/**
+ * Also a separate entry point, so that the console can recognize queues without loading the lock
+ * code.
+ */
 import type { KeyValue, LeaseId } from '@lockstep/client';
 import { invalid, isQueueKeyOf, kindInQueueKey, leaseInHex } from '@lockstep/client/internal';
 import { nanoid } from 'nanoid';
@@ -31,7 +34,10 @@ export function checkedName(name: string): string {
  */
 export type QueueKind = 'mutex' | 'rwlock' | 'semaphore' | 'election' | 'job';
 
-/** Made at the first use, because Cloudflare Workers give no random bytes while a module loads. */
+/**
+ * Created lazily, because Cloudflare Workers don't allow generating random bytes during module
+ * loading.
+ */
 let idStart: string | undefined;
 let entries = 0;
 
@@ -62,10 +68,10 @@ export function isQueueEntry(kv: KeyValue, prefix: string, kind?: QueueKind): bo
   return (isDeleted || isQueueKeyOf(lease, last)) && (marked === undefined || marked === kind);
 }
 
-/** An election has its records below its name with this suffix. */
+/** An election's records are stored under its name plus this suffix. */
 export const recordsSuffix = '.candidates';
 
-/** The ends of the names below which some kinds have their entries. */
+/** The name suffixes under which some kinds store their entries. */
 const branches: readonly { readonly end: string; readonly kinds: readonly string[] }[] = [
   { end: '/permits', kinds: ['semaphore'] },
   { end: '/read', kinds: ['rwlock'] },
@@ -82,7 +88,10 @@ export interface QueueId {
   readonly kind: string | undefined;
 }
 
-/** Returns the lock or election to which a key belongs, or undefined if it is no queue entry. Does not use the value. */
+/**
+ * Returns the lock or election that a key belongs to, or undefined if it is not a queue entry.
+ * Ignores the value.
+ */
 export function queueOfEntry({
   wireKey,
   lease,

@@ -423,7 +423,7 @@ function runLater(
   else cancel = inBackground(() => session.client.clock.after(ms, attempt));
 }
 
-/** Reports the begin and the end of a wait on the diagnostics channel `lockstep.lock`. */
+/** Reports the start and end of a wait on the `lockstep.lock` diagnostics channel. */
 export function traceWait<Result>(
   queue: string,
   behind: string | undefined,

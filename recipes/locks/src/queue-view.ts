@@ -45,7 +45,7 @@ export async function lookAhead(entry: Entry, signal: AbortSignal): Promise<Queu
       return view;
     } catch (error) {
       if (signal.aborted || !(error instanceof LockstepError)) throw error;
-      // After a lost connection, the call may reach a member of 1.0.
+      // After a reconnect, the call may reach a 1.0 member.
       if (error.code === 'unknown_method') break;
       if (!error.retryable && !(error instanceof CompactedError)) throw error;
       if (client.isConnected) await pause(client.clock, backoffMs(failures, 20, 1_000), signal);
@@ -82,7 +82,7 @@ export function firstView(
   return watchedView(newest, more.length === 0, token);
 }
 
-/** Does the work of a member of 1.0, which tells no turns. */
+/** The fallback for 1.0 members, which don't send turn notifications. */
 async function readView(entry: Entry, signal: AbortSignal): Promise<QueueView> {
   const { rules } = entry;
   const first = await entry.older({ signal, limit: 2 });

@@ -7,7 +7,7 @@ import type { TimedWait } from './timed-wait.ts';
 
 interface QueueWait extends Wait {
   readonly onQueued: ((position: number) => void) | undefined;
-  /** True if a semaphore had room, but another client has entered its queue first. */
+  /** True if a semaphore had free capacity, but another client joined its queue first. */
   readonly wasFree: boolean;
   readonly timed: TimedWait | undefined;
 }
@@ -17,7 +17,7 @@ export async function waitInQueues(wait: QueueWait): Promise<void> {
   const { claims, entries, deadline, wasFree, timed } = wait;
   timed?.queued(deadline, entries);
   try {
-    // There is probably still room, and counting the queue is cheaper than watching it.
+    // There is probably still capacity, and counting the queue is cheaper than watching it.
     if (wasFree && (await admitsOnly(claims, entries, deadline.signal))) return;
     deadline.queued();
     await untilTurnOrDeadlock(waitForTurns(wait), wait);
@@ -29,7 +29,7 @@ export async function waitInQueues(wait: QueueWait): Promise<void> {
   }
 }
 
-/** Admits the entry of a single claim, if that needs no wait. */
+/** Admits the entry of a single-lock request, if it doesn't have to wait. */
 async function admitsOnly(
   [claim, ...more]: readonly LockSpec[],
   [entry]: readonly QueueEntry[],

@@ -20,9 +20,9 @@ export interface QueuesRequest extends CallOptions {
   readonly also?: readonly string[] | undefined;
   /** Leaves out newer keys. */
   readonly maxCreateRevision?: number | undefined;
-  /** Returns true if the newest keys of a queue make the others needless. */
+  /** Returns true if a queue's newest keys make it unnecessary to read the rest. */
   readonly isEnough?: ((newest: readonly KeyValue[]) => boolean) | undefined;
-  /** False if other keys than entries matter, too. */
+  /** False if keys other than queue entries are needed too. */
   readonly queueOnly?: boolean | undefined;
 }
 

@@ -1,4 +1,7 @@
-/** Inner names that version 1.2 exported from `lockstep/locks/queueing`. The mark keeps editors from suggesting them. */
+/**
+ * Internals that version 1.2 exported from `lockstep/locks/queueing`. The tag keeps editors from
+ * suggesting them.
+ */
 export {
   /** @deprecated Not meant for applications. */ warn,
 } from '@lockstep/client/internal';

@@ -1,7 +1,7 @@
 import type { Client } from '@lockstep/client';
 import { AsyncLocalStorage } from '#async-context';
 
-/** The lock of a claim. */
+/** The fields of a lock spec that identify the lock. */
 interface LockId {
   readonly name: string;
   readonly lock: string;
@@ -10,13 +10,16 @@ interface LockId {
 const runsAround = new AsyncLocalStorage<readonly Run[]>();
 const noRuns: readonly Run[] = [];
 
-/** A function with a name of its own, which shows in the stack traces of the task that it awaits. */
+/** A uniquely named function that shows up in the stack traces of the task it awaits. */
 interface Frame {
   readonly name: string;
   readonly call: <Result>(task: () => Promise<Result> | Result) => Promise<Result>;
 }
 
-/** The frames of tasks that have ended. V8 takes longer for a new name than for the rest of a run. */
+/**
+ * Reusable frames from finished tasks. In V8, creating a new name costs more than the rest of a
+ * run.
+ */
 const spareFrames: Frame[] = [];
 const spareFramesMax = 1_000;
 let frames = 0;
@@ -28,8 +31,8 @@ function newFrame(): Frame {
 }
 
 /**
- * A task under one or more locks. Code that it has started may continue after its end, and is then no longer under the locks.
- * The task need not await this code: see {@link awaitingRuns}.
+ * A task that holds one or more locks. Code that it starts may outlive it, and is then no longer
+ * protected by the locks. The task doesn't necessarily await that code; see {@link awaitingRuns}.
  */
 export class Run {
   readonly client: Client;
@@ -60,7 +63,10 @@ export class Run {
     }
   }
 
-  /** Calls a function that the innermost task with a lock awaits in a way that stack traces do not show, such as with a time limit. */
+  /**
+   * Calls `part` and marks it as awaited by the innermost lock-holding task, for cases that stack
+   * traces don't show, such as a time limit.
+   */
   static awaitPart<Result>(part: () => Promise<Result> | Result): Promise<Result> | Result {
     const run = holderOfCaller();
     return run === undefined || run.#frame === undefined ? part() : run.#frame.call(part);
@@ -110,13 +116,13 @@ export function runsOf(client: Client): readonly Run[] {
 }
 
 /**
- * Returns the tasks that have started the caller and certainly await it: V8 adds the functions that await the present one to
- * the stack trace of an error. Other engines return none. Call it in an async function after an `await`.
+ * Returns the tasks that started the caller and are known to await it, based on V8's async stack
+ * traces. Empty in other engines. Call it from an async function, after an `await`.
  */
 export function awaitingRuns(client: Client): readonly Run[] {
   const started = runsOf(client);
   const { stackTraceLimit, prepareStackTrace } = Error;
-  // A program can make the constructor of errors immutable.
+  // The application may have frozen the Error constructor.
   if (started.length === 0 || !Reflect.set(Error, 'stackTraceLimit', 1_000)) return [];
   try {
     const namesOf = (_: Error, calls: NodeJS.CallSite[]): unknown =>

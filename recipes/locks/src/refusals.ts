@@ -2,8 +2,9 @@ import { DeniedError, type Session, UnauthenticatedError } from '@lockstep/clien
 import { warn } from '@lockstep/client/internal';
 
 /**
- * Ends a session whose writes the store has refused for a whole TTL. Members refuse its renewals then, but an etcd may go on
- * renewing the lease. Its entries would block their queues for as long as the process lives.
+ * Ends a session whose writes have been denied for a whole TTL. Members would reject its renewals
+ * too, but etcd may keep renewing the lease, so its entries would block their queues for as long as
+ * the process lives.
  */
 export class Refusals {
   readonly #session: Session;
@@ -14,7 +15,10 @@ export class Refusals {
     this.#session = session;
   }
 
-  /** A full etcd refuses a deletion through a gateway, which writes a receipt for it. */
+  /**
+   * When etcd is out of space, even deletes through a gateway fail, because the gateway writes a
+   * receipt.
+   */
   reportNoSpace({ message }: Error): void {
     if (!this.#hasReported)
       warn(

@@ -1,6 +1,6 @@
 import type { Clock } from '@lockstep/client';
 
-/** Enough for an operator who revokes a role, and grants it again. */
+/** Long enough for an operator to revoke a role and grant it again. */
 const gapMsMax = 30_000;
 
 /** Tells a waiter whether to try again after a DeniedError. */

@@ -66,14 +66,15 @@ export async function runTask<Held extends Lock, Result>(
       current: () => lock.current,
       release: (held) => {
         const released = held.release();
-        // Before the next task of this client can get the lock.
+        // This must happen before the client's next task can get the lock.
         finish();
         return released;
       },
       during: 'the task was running',
     });
   } catch (error) {
-    // A task that had no chance to work ends like the calls that still wait.
+    // A task that never had a chance to run fails with the same error as the calls that are still
+    // waiting.
     const wasRefused = beganInClose && reasonBehind(error) === stop.signal.reason;
     throw lock.current.isGivenUp || wasRefused ? stop.signal.reason : error;
   } finally {
@@ -91,7 +92,7 @@ interface ReleaseOptions<Held> {
   /** Returns the lock to release. A task can downgrade its lock. */
   current(): Held;
   release(lock: Held): Promise<unknown>;
-  /** What happened during a loss, for the message: `the task was running`. */
+  /** What was going on when the lock was lost, for the message: `the task was running`. */
   readonly during: string;
 }
 
@@ -117,7 +118,8 @@ async function release<Held extends Pick<Lock, 'remainingMs' | 'lost'>>(
   details: { readonly cause?: unknown; readonly result?: unknown },
 ): Promise<LockLostError | undefined> {
   const lock = releasing.current();
-  // Detects an expired lease before the session's timer does, and does not create the signal of a lock that is held.
+  // Detects an expired lease before the session's timer does, without creating the lazy `lost`
+  // signal if the lock is still held.
   const wasLost = lock.remainingMs() <= 0 && lock.lost.aborted;
   const reason: unknown = wasLost ? lock.lost.reason : undefined;
   await releasing.release(lock);

@@ -168,7 +168,7 @@ export class WriteLock extends Lock {
    */
   downgrade(): Promise<Lock> {
     const downgrading = this.#downgrade();
-    // Meanwhile no lock is held that would keep a closing client from revoking the lease.
+    // During the downgrade, no held lock would stop a closing client from revoking the lease.
     this.session.waitUntil(downgrading);
     return downgrading;
   }

@@ -132,7 +132,7 @@ export class Semaphore extends Lockable<Lock, WeightOption> {
             this.#limitFor(weight, call),
             countQueue(this.session.client, turnRule(permits), undefined, call),
           ]);
-          // Waiting entries count too, so that this permit takes no room from them.
+          // Waiting entries count too, so that this permit doesn't take capacity from them.
           if (all.weight + weight > stored.limit) return undefined;
           const sameLimit = compare.modRevision(limitKey(this.name), '=', stored.modRevision);
           return [sameLimit, noKeysAfter(permits, all.revision)];

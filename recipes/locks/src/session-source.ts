@@ -44,7 +44,7 @@ export function sessionSource(
     throw invalid('the first argument to a lock constructor must be a Client or a Session');
   }
   const { ttl, releaseOnDeath, keepAlive } = checkedValues('a lock', options, leaseRules);
-  // A default shares the lease of a lock that omits the option.
+  // Passing an option's default value shares the same lease as omitting it.
   const lease = {
     ttl,
     releaseOnDeath: releaseOnDeath || undefined,

@@ -71,7 +71,7 @@ export class Shedding {
   /** Returns how early a queued waiter with `leftMs` to go should leave, or 0 if it should stay. */
   pickLeadMs(windowMs: number, leftMs: number): number {
     const leadMs = windowMs * (1 + Math.log(this.#clock.random()) / decay);
-    // A window that a short timeout has cut has no room for rounding.
+    // A window truncated by a short timeout is too small for rounding.
     if (windowMs < this.windowMs) return Math.max(0, leadMs);
     // Leaving on common ticks of the wall clock lets members batch the removals of all clients.
     const tickMs = 2 ** Math.floor(Math.log2(Math.max(1, windowMs / 2)));

@@ -101,7 +101,8 @@ export class TaskLocks {
       remainingMs: () => 0,
       current: async () => {
         const session = await source.current();
-        // Ends with a loss, or the task's next request would wait behind its own stale entry.
+        // The hold ends if the session is lost. Otherwise, the task's next request would wait
+        // behind its own stale entry.
         if (!this.#holds.has(session))
           this.#holds.set(session, this.#hold(session, undefined, session.lost));
         await this.#holds.get(session);

@@ -58,7 +58,7 @@ export class TimedWait {
     this.#admittedAfterMs = this.#client.clock.now() - this.#beganAt;
   }
 
-  /** @param entries one for each claim. */
+  /** @param entries one for each lock. */
   queued(deadline: WaitDeadline, entries: readonly QueueEntry[]): void {
     this.#entries = entries;
     this.#unblocked = [];

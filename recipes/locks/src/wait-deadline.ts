@@ -6,13 +6,17 @@ import type { SessionSource } from './session-source.ts';
 /** The `timeoutMs` of requests during a wait. Only the signal of the {@link WaitDeadline} aborts them, so outages do not. */
 export const noDeadline = Number.POSITIVE_INFINITY;
 
-/** Controllers of earlier waits. Node takes 10 microseconds for a new one, longer than for the rest of a wait for a free lock. */
+/**
+ * Reusable controllers from earlier waits. Creating one takes Node 10 microseconds, more than the
+ * rest of an uncontended wait.
+ */
 const spares: AbortController[] = [];
 const sparesMax = 1_000;
 
 function newController(): AbortController {
   const controller = new AbortController();
-  // Without any listener, Node deletes an entry of a Map, which then keeps the memory of earlier waits (see TransientMap).
+  // Keep one listener. Otherwise Node deletes a Map entry, and that Map retains memory from earlier
+  // waits (see TransientMap).
   controller.signal.addEventListener('abort', () => {}, { once: true });
   return controller;
 }
@@ -21,16 +25,16 @@ export interface WaitEnds {
   readonly signal: AbortSignal | undefined;
   /** In milliseconds. */
   readonly timeoutMs: number | undefined;
-  /** When the time began to pass, by the monotonic clock of the client. Default: now. */
+  /** When the timeout started, on the client's monotonic clock. Default: now. */
   readonly beganAt?: number | undefined;
   /** The subject of the error message after the timeout. */
   readonly what: string;
   /** Describes the holder for that message, if it is known. */
   readonly holder?: (() => string | undefined) | undefined;
   /**
-   * Whether the wait continues while the client is being closed, until the sessions of the client end. Running tasks may need
-   * the lock, and a rejected promise without a handler would end the process. By default, only code under a lock continues to
-   * wait.
+   * Whether to keep waiting while the client closes, until its sessions end. Running tasks may need
+   * the lock, and an unhandled rejection would crash the process. By default, only code that holds
+   * a lock keeps waiting.
    */
   readonly outlastsClosing?: boolean | undefined;
 }
@@ -45,7 +49,10 @@ export class WaitDeadline {
   readonly #isAdmitted: () => boolean;
   #waitsFor: 'store' | 'lock' = 'store';
 
-  /** @param session may be only its client: then the wait begins before the session is known, see {@link currentSession}. */
+  /**
+   * @param session may contain just the client if the wait starts before the session is known; see
+   * {@link currentSession}.
+   */
   constructor(
     { client, lost }: { readonly client: Client; readonly lost?: AbortSignal | undefined },
     ends: WaitEnds,
@@ -82,24 +89,30 @@ export class WaitDeadline {
     this.#waitsFor = 'lock';
   }
 
-  /** True if the client is being closed, and the tasks that ran then have ended. Only code under a lock may still start one. */
+  /**
+   * True once the client is closing and the tasks that were running at `close` have finished. Only
+   * code that holds a lock may then start another.
+   */
   get isTooLate(): boolean {
     return !this.#isAdmitted();
   }
 
-  /** Does the work of {@link currentSession} if that needs no wait; otherwise returns undefined. */
+  /**
+   * The synchronous fast path of {@link currentSession}. Returns undefined if it would have to
+   * wait.
+   */
   openSession(source: SessionSource): Session | undefined {
     const session = source.latest ?? source;
-    // Only an open session lasts for some time.
+    // Only an open session has time remaining.
     if (session.remainingMs() <= 0 || this.isTooLate) return undefined;
     this.#endOn((session as Session).lost);
     return session as Session;
   }
 
   /**
-   * Returns the session, or after a loss the one that replaces it. From then on, its loss ends the wait. If it is
-   * {@link isTooLate}, waits for this end.
-   * @throws ClosedError if the session was closed; the reason of {@link signal}; any error of a session.
+   * Returns the session, or its replacement if it was lost. From then on, losing it ends the wait.
+   * If {@link isTooLate} is true, blocks until the wait ends.
+   * @throws ClosedError if the session was closed; the reason of {@link signal}; any session error.
    */
   async currentSession(source: SessionSource): Promise<Session> {
     const open = this.openSession(source);
@@ -113,7 +126,7 @@ export class WaitDeadline {
     this.#ended.abort(reason);
   }
 
-  /** @param isUnused true if all users of the signal have finished, so that another wait may have it. */
+  /** @param isUnused true if nothing uses the signal anymore, so that another wait can reuse it. */
   stop(isUnused = false): void {
     for (const undo of this.#undo) undo();
     if (isUnused && !this.signal.aborted && spares.length < sparesMax) spares.push(this.#ended);

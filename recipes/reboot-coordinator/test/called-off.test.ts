@@ -1,4 +1,4 @@
-/** A wait of a drain ends at once when its reason is gone, and the host serves again. */
+/** A drain stops waiting as soon as its reason is gone, and the host serves again. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { pause } from '@lockstep/client';
@@ -56,7 +56,7 @@ for (const [reason, happen] of Object.entries(reasons)) {
   });
 }
 
-test('a drain that nothing calls off waits to its end, and stays when the host goes down', async (t) => {
+test("a drain that is not canceled runs to completion, and stays in effect when the host goes down", async (t) => {
   const scene = await startDrain(t);
   await scene.fleet.pass(waitMs - 10_000);
   assert.deepEqual([scene.isDrained, scene.a.boots], [true, 1]);
@@ -64,7 +64,7 @@ test('a drain that nothing calls off waits to its end, and stays when the host g
   assert.deepEqual([scene.a.boots, scene.calledOff.aborted], [2, false]);
 });
 
-test('a check of the whole group, which the drain itself fails, does not call off each drain', async (t) => {
+test("a group-wide check that fails because of the drain does not cancel every drain", async (t) => {
   const { fleet, a } = await startDrain(t, (scene) => {
     for (const { habits } of [scene.a, scene.b])
       habits.checks = () => (scene.isDrained ? red : { isGreen: true });

@@ -1,4 +1,7 @@
-/** An update stops for the whole fleet if its canary fails, stays red, is given up, or is rolled back. */
+/**
+ * An update is blocked fleet-wide if its canary fails, stays unhealthy, is written off or is rolled
+ * back.
+ */
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
 import type { GroupPolicy } from '@lockstep/reboot-coordinator';
@@ -49,7 +52,7 @@ for (const canary of ['web', 'early']) {
   describe(
     canary === 'web' ? 'a group that is its own canary' : 'a group with another canary',
     () => {
-      test('a failure stops the update and not the group, and only its own resume ends that', async (t) => {
+      test("a failure blocks the update without halting the group, and only resuming that update unblocks it", async (t) => {
         const { fleet, a, b } = await start(t, canary);
         await failV2(fleet, a);
         assert.deepEqual(await stopsOf(fleet), ['v2']);
@@ -62,7 +65,7 @@ for (const canary of ['web', 'early']) {
         assert.deepEqual(await stopsOf(fleet), []);
       });
 
-      test('a canary that stays red stops the update, once', async (t) => {
+      test("a canary that stays unhealthy blocks the update, once", async (t) => {
         const { fleet, a, b } = await start(t, canary);
         await passV2(fleet, a, b);
         a.turnRed('slow');
@@ -76,7 +79,7 @@ for (const canary of ['web', 'early']) {
         assert.deepEqual(await stopsOf(fleet), []);
       });
 
-      test('a canary that leaves while red stops the update', async (t) => {
+      test("a canary that leaves while unhealthy blocks the update", async (t) => {
         const { fleet, a, b } = await start(t, canary);
         await passV2(fleet, a, b);
         a.turnRed('slow');
@@ -91,7 +94,7 @@ for (const canary of ['web', 'early']) {
         );
       });
 
-      test('a rollback with a slot stops the update, and its return stops nothing', async (t) => {
+      test("a rollback with a slot blocks the update, and its return blocks nothing", async (t) => {
         const { fleet, a, b } = await start(t, canary);
         await passV2(fleet, a, b);
         a.habits.installed = 'v1';
@@ -126,7 +129,7 @@ for (const [how, die, order] of [
   ['is not back from its reboot', neverBoot, 'decommission'],
   ['is not back from its reboot', neverBoot, 'release'],
 ]) {
-  test(`${order} of a canary that ${how} stops the update`, async (t) => {
+  test(`${order} of a canary that ${how} blocks the update`, async (t) => {
     const { fleet, a, b } = await start(t, 'web', { limit: { count: 2 } });
     await die(fleet, a, b);
     await fleet.pass(2 * minuteMs);
@@ -165,7 +168,7 @@ for (const [when, waitMs, isReleased] of [
   }
 }
 
-test('a green canary that leaves in an orderly way blames no update', async (t) => {
+test("a healthy canary that leaves gracefully blames no update", async (t) => {
   const { fleet, a, b } = await start(t, 'web');
   await passV2(fleet, a, b);
   a.stopAgent();
@@ -173,7 +176,7 @@ test('a green canary that leaves in an orderly way blames no update', async (t) 
   assert.deepEqual(await stopsOf(fleet), []);
 });
 
-test('a short red restarts the canary time, and a red after that time blames nothing', async (t) => {
+test("a brief check failure restarts the canary period, and one after that period blames nothing", async (t) => {
   const { fleet, a, b } = await start(t, 'early');
   await passV2(fleet, a, b);
   await fleet.pass(4 * minuteMs);
@@ -210,7 +213,7 @@ for (const [how, takeOut] of [
   });
 }
 
-test('after a stop, the group takes a newer update with no command', async (t) => {
+test("after a block, the group takes a newer update automatically", async (t) => {
   const { fleet, a, b } = await start(t, 'web');
   await passV2(fleet, a, b);
   a.turnRed('slow');
@@ -227,14 +230,14 @@ test('a threshold that a user has set stays', async (t) => {
   assert.deepEqual(await stopsOf(fleet), []);
 });
 
-test('the breaker opens too if a host cannot tell its next version', async (t) => {
+test("the rollout is also halted if a host does not know its next version", async (t) => {
   const { fleet, a } = await start(t, 'web');
   fleet.add('blind', { group: 'web', ...times });
   await failV2(fleet, a);
   assert.deepEqual(await stopsOf(fleet), ['web', 'v2']);
 });
 
-test('an order that a stop holds up hides no update, and the host learns what is stopped', async (t) => {
+test("a manual reboot held up by a block hides no update, and the host learns what is blocked", async (t) => {
   const { fleet, a } = await start(t, 'web');
   const told = [];
   let pending = [];
@@ -282,7 +285,7 @@ for (const [what, happen] of [
   ['a downgrade', (_, state) => state.pending.push('libc=2')],
   ['the end of a service that no check looks at', (a) => a.habits.services.pop()],
 ]) {
-  test(`${what} in the canary time stops the packages, and not the kernel`, async (t) => {
+  test(`${what} in the canary period blocks the packages, but not the kernel`, async (t) => {
     const { fleet, a, b } = await start(t, 'web');
     a.habits.services = ['ssh'];
     const state = offer(a, ['libc=2']);
@@ -295,7 +298,7 @@ for (const [what, happen] of [
   });
 }
 
-test('a rollback by hand stops the kernel also in a group that is no canary', async (t) => {
+test("a manual rollback blocks the kernel even in a group that is not a canary", async (t) => {
   const { fleet, a, b } = await start(t, 'early');
   await passV2(fleet, a, b);
   await fleet.inState('b', 'done');
@@ -305,7 +308,7 @@ test('a rollback by hand stops the kernel also in a group that is no canary', as
   assert.deepEqual(await stopsOf(fleet), ['v2']);
 });
 
-test('a host that does not return from an ordered reboot stops its group, and no kernel', async (t) => {
+test("a host that does not return from a manual reboot halts its group, but blocks no kernel", async (t) => {
   const { fleet, a } = await start(t, 'web');
   a.habits.returns = false;
   await fleet.run(fleet.operator.now('a'));
@@ -313,7 +316,7 @@ test('a host that does not return from an ordered reboot stops its group, and no
   assert.deepEqual(await stopsOf(fleet), ['web']);
 });
 
-test('a package that is downgraded before the checks have passed is stopped', async (t) => {
+test("a package that is downgraded before the checks have passed is blocked", async (t) => {
   const { fleet, a, b } = await start(t, 'web');
   const state = offer(a, ['libc=2']);
   await fleet.inState('a', 'verifying');
@@ -357,7 +360,7 @@ for (const [how, goDown] of [
   ['dies', (machine) => machine.killAgent()],
   ['turns red', (machine) => machine.turnRed('a broken disk')],
 ]) {
-  test(`a written-off host that ${how} after its canary time holds up no later update`, async (t) => {
+  test(`a written-off host that ${how} after its canary period holds up no later update`, async (t) => {
     const { fleet, a, b } = await start(t, 'web', { writeOff: 1 });
     offer(a, ['nginx=2']);
     await fleet.inState('a', 'done');
@@ -416,7 +419,7 @@ for (const [what, update] of Object.entries(updatesWithoutVersion)) {
   });
 }
 
-test('a host whose agent was stopped in order blames no update, unless it freezes after a restart', async (t) => {
+test("a host whose agent shut down gracefully blames no update, unless it freezes after a restart", async (t) => {
   for (const freezes of [false, true]) {
     const { fleet } = await start(t, 'web');
     const c = fleet.add('c', { group: 'web', ...times });
@@ -433,7 +436,7 @@ test('a host whose agent was stopped in order blames no update, unless it freeze
   }
 });
 
-test('the removal of a canary that a libc has frozen stops that update', async (t) => {
+test("removing a canary that a libc update has frozen blocks that update", async (t) => {
   const { fleet, a } = await start(t, 'web');
   updatesWithoutVersion['a reboot for libc'](a);
   await fleet.inState('a', 'done');
@@ -443,7 +446,7 @@ test('the removal of a canary that a libc has frozen stops that update', async (
   assert.deepEqual(await stopsOf(fleet), ['v1']);
 });
 
-test('the removal of a frozen canary stops a kernel that another canary runs too', async (t) => {
+test("removing a frozen canary blocks a kernel that another canary also runs", async (t) => {
   const { fleet, a } = await start(t, 'early');
   const c = add(fleet, 'c', 'early');
   for (const { habits } of [a, c]) habits.installed = 'v2';
@@ -461,7 +464,7 @@ function takeBack({ installer }: Machine, found): void {
   };
 }
 
-test('a downgraded package that is on hold is stopped, also while the host may not reboot', async (t) => {
+test("a downgraded package that is on hold is blocked, even while the host may not reboot", async (t) => {
   const { fleet, a } = await start(t, 'web');
   offer(a, ['libc=2']);
   await fleet.inState('a', 'done');
@@ -485,7 +488,7 @@ test('a package that the canary no longer has goes to one more host alone', asyn
   );
 });
 
-test('a package that an installation leaves counts neither as tried nor as downgraded', async (t) => {
+test("a package that an installation skips counts as neither tested nor downgraded", async (t) => {
   const { fleet, a } = await start(t, 'web');
   const state = offer(a, ['kept=2', 'libc=2']);
   a.installer.install = async () => {
@@ -510,7 +513,7 @@ test('a service that an update has killed must run after the next reboot too', a
 });
 
 for (const canary of ['web', undefined]) {
-  test(`the downgrade of a failed host leaves one stop, ${canary ? 'with' : 'without'} a canary`, async (t) => {
+  test(`downgrading a failed host leaves one block, ${canary ? 'with' : 'without'} a canary`, async (t) => {
     const { fleet, a } = await start(t, 'web', { canary });
     const state = offer(a, ['curl=2', 'libc=2']);
     await fleet.inState('a', 'verifying');

@@ -79,7 +79,7 @@ test('a canary group must exist, must not wait in a circle, and cannot be remove
   );
 });
 
-test('a canary that is dead has not tried its version, and after a crash its time begins anew', async (t) => {
+test("a dead canary has not tested its version, and its canary period restarts after a crash", async (t) => {
   const { fleet, canary, first } = await startGroups(t);
   await fleet.group('web', { canaryForMs: 10 * minuteMs });
   for (const { habits } of [canary, first]) habits.installed = 'v2';
@@ -93,7 +93,7 @@ test('a canary that is dead has not tried its version, and after a crash its tim
   await fleet.inState('web-1', 'done');
 });
 
-test('the time in which a canary was red does not count, also after its rollback', async (t) => {
+test("the time that a canary was unhealthy does not count, even after its rollback", async (t) => {
   const { fleet, canary, first } = await startGroups(t);
   await fleet.group('web', { canaryForMs: 10 * minuteMs });
   for (const { habits } of [canary, first]) habits.installed = 'v2';
@@ -107,7 +107,7 @@ test('the time in which a canary was red does not count, also after its rollback
   assert.equal(await whyNot(fleet, 'web-1'), 'no host in canary group early is running v2 yet');
 });
 
-test('hosts wait while a canary is down with their version, also if its failure has stopped nothing', async (t) => {
+test("hosts wait while a canary is down with their version, even if its failure blocked nothing", async (t) => {
   const { fleet, canary, first } = await startGroups(t);
   await fleet.group('web', { canaryForMs: minuteMs });
   canary.habits.installed = 'v2';
@@ -123,7 +123,7 @@ test('hosts wait while a canary is down with their version, also if its failure 
   assert.match((await whyNot(fleet, 'web-1')) ?? '', /^in group early, canary early-2 has failed/);
 });
 
-test('an ordered host need not wait for a canary that has never run its present version', async (t) => {
+test("a manual reboot need not wait for a canary that has never run the current version of the host", async (t) => {
   const { fleet, first } = await startGroups(t);
   Object.assign(first, { running: 'v0', target: async () => 'v0' });
   first.habits.installed = 'v0';
@@ -154,7 +154,7 @@ const updates: Record<string, (machine: Machine) => void> = {
 };
 
 for (const [what, update] of Object.entries(updates)) {
-  test(`in a group that is its own canary, the first host tries an update of ${what}`, async (t) => {
+  test(`in a group that is its own canary, the first host tests an update of ${what}`, async (t) => {
     const { fleet, machines, rebooted } = await startOwnCanary(t);
     machines.forEach(update);
     await fleet.pass(10 * minuteMs);
@@ -175,7 +175,7 @@ for (const [what, update] of Object.entries(updates)) {
     assert.deepEqual([grants.length, rebooted()], [1, 1]);
   });
 
-  test(`an update of ${what} that has failed on the first host stops the group`, async (t) => {
+  test(`an update of ${what} that fails on the first host halts the group`, async (t) => {
     const { fleet, machines, rebooted } = await startOwnCanary(t);
     for (const machine of machines) {
       update(machine);
@@ -201,8 +201,8 @@ const rollbacks: Record<string, (fleet: TestFleet, machine: Machine) => Promise<
 };
 
 for (const [how, reboot] of Object.entries(rollbacks)) {
-  test(`no further host tries a version after the first host was rolled back ${how}`, async (t) => {
-    // The red check alone must not stop the version yet.
+  test(`no other host tests a version after the first host was rolled back ${how}`, async (t) => {
+    // The failing check alone must not block the version yet.
     const { fleet, machines, rebooted } = await startOwnCanary(t, 10 * minuteMs);
     await fleet.pass(10 * minuteMs);
     for (const { habits } of machines) habits.installed = 'v2';

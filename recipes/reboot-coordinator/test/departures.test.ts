@@ -14,7 +14,7 @@ async function idsIn(fleet: TestFleet): Promise<string[]> {
   return (await fleet.status()).hosts.map(({ id }) => id);
 }
 
-test('a host whose agent is stopped for good counts as down at first, and then leaves the fleet', async (t) => {
+test("a host whose agent is stopped permanently counts as down at first, and then leaves the fleet", async (t) => {
   const fleet = await startFleet(t);
   await fleet.group('web', { limit: { count: 1 }, overdueAfterMs: 180_000 });
   const [gone, next] = fleet.addGroup('web', 2, { decommissionOnStop: true });
@@ -51,7 +51,7 @@ test('a host that reboots with its slot does not leave the fleet', async (t) => 
   const [machine] = fleet.addGroup('web', 1, { decommissionOnStop: true });
   assert.ok(machine);
   await ready(fleet, 1);
-  // The shutdown stops the agent in order.
+  // The shutdown stops the agent gracefully.
   machine.habits.goesDown = () => machine.stopAgent();
   machine.habits.installed = 'v2';
   await fleet.inState('web-1', 'rebooting');

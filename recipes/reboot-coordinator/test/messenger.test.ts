@@ -1,4 +1,7 @@
-/** Whatever keeps a host unpatched, a person hears of it, also if the host that sends messages is down. */
+/**
+ * An operator is notified of whatever keeps a host unpatched, even if the host that sends messages
+ * is down.
+ */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { Messenger, type Notification } from '@lockstep/reboot-coordinator/node';
@@ -127,7 +130,7 @@ for (const [isPermanent, text] of [
   });
 }
 
-test('a host that stays red is told after ten minutes, although no host waits', async (t) => {
+test("a host that stays unhealthy is reported after ten minutes, even if no host is waiting", async (t) => {
   const { fleet, heard, machines } = await startWeb(t);
   await fleet.run(fleet.operator.pause({ host: 'web-2' }));
   for (const machine of machines.slice(0, 2)) machine.turnRed('it answers 503');

@@ -9,7 +9,7 @@ import { rules } from './support/months/judge.ts';
 import { months } from './support/months/months.ts';
 
 for (const seed of seedsToRun([8, 3])) {
-  test(`bad versions are stopped, and good ones reach every host (seed ${seed})`, async (t) => {
+  test(`bad versions are blocked, and good ones reach every host (seed ${seed})`, async (t) => {
     noUnhandledRejections(t);
     const { violations } = await months(seed, new Random(seed));
     assert.deepEqual([...violations.values()], []);

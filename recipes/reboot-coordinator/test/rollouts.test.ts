@@ -10,7 +10,7 @@ import { rules } from './support/updates/judge.ts';
 import { rollouts } from './support/updates/rollouts.ts';
 
 for (const seed of seedsToRun([12, 5, 199, 414])) {
-  test(`a bad update stops at its canary, and a good one reaches every host (seed ${seed})`, async (t) => {
+  test(`a bad update is blocked at its canary, and a good one reaches every host (seed ${seed})`, async (t) => {
     noUnhandledRejections(t);
     assert.deepEqual((await rollouts(seed, new Random(seed))).violations, []);
   });

@@ -1,4 +1,7 @@
-/** What has stopped a rollout stays until a person ends that very thing, and only a bad update stops one. */
+/**
+ * A block or halt stays until an operator lifts that specific one, and only a bad update causes
+ * one.
+ */
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
@@ -33,7 +36,7 @@ async function stopsOf(fleet: TestFleet): Promise<string[]> {
 }
 
 for (const scope of ['fleet', { group: 'web' }] as const) {
-  test(`a resume of ${JSON.stringify(scope)} ends a pause, else the breaker, and never the stop of a version`, async (t) => {
+  test(`resuming ${JSON.stringify(scope)} ends a pause, or else a halt, but never unblocks a version`, async (t) => {
     const { fleet, web } = await startTwoGroups(t);
     await failWithV2(fleet, web);
     await fleet.run(fleet.operator.pause(scope, 'a reload'));
@@ -46,7 +49,7 @@ for (const scope of ['fleet', { group: 'web' }] as const) {
   });
 }
 
-test('a stop outlasts its failures and a timed pause of its version, and keeps its evidence', async (t) => {
+test("a block outlasts its failures and a timed pause of its version, and keeps its evidence", async (t) => {
   const { fleet, web, db } = await startTwoGroups(t);
   await failWithV2(fleet, web);
   await fleet.run(fleet.operator.pause({ version: 'v2' }, 'to look', { forMs: minuteMs }));
@@ -61,7 +64,7 @@ test('a stop outlasts its failures and a timed pause of its version, and keeps i
 });
 
 for (const release of ['a5d7deb', '085b682'] as const) {
-  test(`a coordinator of ${release} obeys a stop that only its own failures had caused`, {
+  test(`a coordinator of ${release} obeys a block that only its own failures had caused`, {
     skip: noHistory,
   }, async (t) => {
     const { fleet, web, db } = await startTwoGroups(t);
@@ -102,7 +105,7 @@ test('each crash after an update counts, but not the reboot of a paused host', a
   assert.deepEqual([await crash(), await crash(), await crash()], [[], ['db'], ['db', 'v2']]);
 });
 
-test("below the fleet's threshold, a failure does not stop a group that is its own canary", async (t) => {
+test("below the fleet's threshold, a failure does not halt a group that is its own canary", async (t) => {
   const fleet = await startFleet(t);
   await fleet.run(fleet.operator.setFleet({ breakAfter: 2 }));
   await fleet.group('web', { limit: { count: 2 }, canary: 'web', canaryForMs: minuteMs });
@@ -117,7 +120,7 @@ test("below the fleet's threshold, a failure does not stop a group that is its o
   await fleet.inState(second.id, 'done');
 });
 
-test('a balancer that is away is waited for, and stops nothing', async (t) => {
+test("an unavailable balancer is waited for, and causes no halt or block", async (t) => {
   const { fleet, web } = await startTwoGroups(t);
   Object.assign(web.habits, {
     installed: 'v2',
@@ -133,7 +136,7 @@ test('a balancer that is away is waited for, and stops nothing', async (t) => {
   assert.deepEqual(await stopsOf(fleet), []);
 });
 
-test('the failure of a host that was red before its reboot stops nothing', async (t) => {
+test("the failure of a host that was unhealthy before its reboot causes no halt or block", async (t) => {
   const { fleet, web } = await startTwoGroups(t);
   web.turnRed('it is under maintenance');
   await fleet.pass(30_000);
@@ -144,7 +147,7 @@ test('the failure of a host that was red before its reboot stops nothing', async
   assert.deepEqual(await stopsOf(fleet), []);
 });
 
-test('a soak that is longer than the other deadlines fails no host, even with a red check in it', async (t) => {
+test("a soak period longer than the other deadlines fails no host, even if a check fails during it", async (t) => {
   const { fleet, web } = await startTwoGroups(t);
   await fleet.group('web', { soakMs: 5 * minuteMs });
   web.habits.installed = 'v2';

@@ -1,4 +1,7 @@
-/** A reboot that goes wrong before or during the boot loses neither the slot, the request nor the order. */
+/**
+ * A reboot that goes wrong before or during the boot keeps the slot, the host's request and the
+ * operator's.
+ */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { startFleet } from './support/fleet.ts';
@@ -24,7 +27,7 @@ test('a host whose drain and undrain have failed reboots later, and is not done 
   assert.equal(host.boots, 2);
 });
 
-test('a host keeps its slot if a service does not start again after a reboot was called off', async (t) => {
+test("a host keeps its slot if a service does not restart after a canceled reboot", async (t) => {
   const { fleet, host, habits } = await startHost(t);
   Object.assign(habits, { installed: 'v2', services: ['web.service'] });
   habits.drains = async () => {
@@ -63,7 +66,7 @@ test('a host that is back undrains while the store is away', async (t) => {
   await fleet.inState('web-1', 'done');
 });
 
-test('an order that comes after the boot, but before the agent reports back, is carried out', async (t) => {
+test("an operator request made after the boot, but before the agent reports back, is carried out", async (t) => {
   const { fleet, host, habits } = await startHost(t);
   habits.installed = 'v2';
   await fleet.inState('web-1', 'rebooting');
@@ -77,7 +80,7 @@ test('an order that comes after the boot, but before the agent reports back, is 
   assert.equal(host.boots, 3);
 });
 
-test('a source whose reason begins like that of an order reboots its host', async (t) => {
+test("a source whose reason starts like that of an operator request reboots its host", async (t) => {
   const { fleet, host } = await startHost(t);
   host.need({ needed: 'yes', reason: 'ordered by patch management' });
   await fleet.inState('web-1', 'verifying');

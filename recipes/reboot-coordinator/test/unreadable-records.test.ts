@@ -25,7 +25,10 @@ import { entryIn } from '../src/store/history.ts';
 const keys = new FleetKeys();
 const done = { isDone: true } as const;
 
-/** Three hosts with their processes. `a` has failed on v2, `b` drains for an order, and `c` waits. */
+/**
+ * Three hosts with their processes. `a` has failed on v2, `b` is draining for a manual reboot, and
+ * `c` is waiting.
+ */
 async function startFleet() {
   const cluster = await createTestCluster({
     members: 1,
@@ -131,7 +134,7 @@ test('decisions and descriptions survive any damaged record, and no host reboots
   fc.assert(ofHistory, runs(1_000));
 });
 
-test('agents, the coordinator and the sender of messages go on after any damaged record', async (t) => {
+test("agents, the coordinator and the message sender keep running after any damaged record", async (t) => {
   noUnhandledRejections(t);
   const { cluster, client, operator, run, kvs, ended, close } = await startFleet();
   t.after(close);

@@ -45,7 +45,7 @@ test('hosts install one at a time, reboot only for a kernel, and count as unpatc
   assert.deepEqual([first.loader.kept, (await site.told('granted')).length], ['v2', 3]);
 });
 
-test('a host waits for the canary only if it has a package that the canary has not tried', async (t) => {
+test("a host waits for the canary only if it has a package that the canary has not tested", async (t) => {
   const { site, fleet, first, second } = await startSite(t, ownCanary);
   first.offered.set('nginx', '2');
   await fleet.inState('web-1', 'done');
@@ -62,7 +62,7 @@ test('a host waits for the canary only if it has a package that the canary has n
   assert.equal(await whyNot(site, 'web-2'), 'web-1 is still in its canary period');
 });
 
-test('a stop holds back its packages in other groups, also where an installer cannot leave them out', async (t) => {
+test("blocked packages are held back in other groups, even where an installer cannot skip them", async (t) => {
   const { site, fleet, first } = await startSite(t);
   const [db] = await site.addGroup('db', 1);
   Object.assign(db.machine, { holdBack: undefined });
@@ -104,7 +104,7 @@ test('a host that has installed a paused kernel is verified without a reboot', a
   assert.match(await whyNot(site, 'web-1'), /^version v2 is paused/);
 });
 
-test('an installation that takes too long is reported, and goes on', async (t) => {
+test("an installation that takes too long is reported, and continues", async (t) => {
   const { site, fleet, first } = await startSite(t, { ...ownCanary, overdueAfterMs: 20_000 });
   first.offered.set('nginx', '2');
   await fleet.inState('web-1', 'overdue');
@@ -113,7 +113,7 @@ test('an installation that takes too long is reported, and goes on', async (t) =
   assert.equal((await fleet.status()).groups[0]?.isBreakerOpen, false);
 });
 
-test('an order reboots a host that waits with updates, and installs nothing', async (t) => {
+test("an operator request reboots a host with pending updates, and installs nothing", async (t) => {
   const { site, fleet, first } = await startSite(t, { blackouts: ['daily 00:00-24:00'] });
   first.offered.set('nginx', '2');
   await fleet.inState('web-1', 'waiting');
@@ -126,7 +126,7 @@ test('an order reboots a host that waits with updates, and installs nothing', as
 });
 
 for (const flaw of kernelFlaws) {
-  test(`a kernel that ${flaw} is left and stopped, and the next one rolls without a command`, async (t) => {
+  test(`a kernel that ${flaw} is abandoned and blocked, and the next one rolls out automatically`, async (t) => {
     const { site, fleet } = await startSite(t, { ...ownCanary, canaryForMs: minuteMs });
     site.release('linux', 'v2', flaw);
     await site.settle();
@@ -142,7 +142,7 @@ for (const flaw of kernelFlaws) {
 }
 
 for (const how of ['is rolled back', 'crashes']) {
-  test(`no further host installs a kernel that ${how} in its canary time`, async (t) => {
+  test(`no other host installs a kernel that ${how} in its canary period`, async (t) => {
     const { site, fleet, first, second } = await startSite(t, {
       ...ownCanary,
       canaryForMs: minuteMs,
@@ -161,7 +161,7 @@ for (const how of ['is rolled back', 'crashes']) {
 }
 
 for (const order of ['release', 'pause'] as const) {
-  test(`a kernel that hangs is stopped, also after a ${order} of its host`, async (t) => {
+  test(`a kernel that hangs is blocked, even after a ${order} of its host`, async (t) => {
     const { site, fleet, first } = await startSite(t);
     site.flaws.set('v2', 'hangs');
     first.offered.set('linux', 'v2');
@@ -195,7 +195,7 @@ test('a pause during the drain holds a fall-back until the host is resumed', asy
 });
 
 for (const seed of seedsToRun([1])) {
-  test(`bad updates stop at their first host, also with accidents (seed ${seed})`, async () => {
+  test(`bad updates are blocked at their first host, even with accidents (seed ${seed})`, async () => {
     assert.deepEqual((await updates(seed, new Random(seed))).violations, []);
   });
 }

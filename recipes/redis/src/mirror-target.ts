@@ -25,7 +25,7 @@ export interface TargetOptions {
 
 const keysPerScan = 1_000;
 const keysPerCommand = 500;
-/** Maximum number of retries per operation when a client that is no mirror changes the mark. */
+/** Maximum retries per operation when a client other than a mirror changes the mark. */
 const conflictsMax = 100;
 
 /**

@@ -133,7 +133,9 @@ export class RedlockLock implements AsyncDisposable {
     return this.#releasing;
   }
 
-  /** @internal A routine of `using` is only told to stop, and keeps its locks until it has ended. */
+  /**
+   * @internal A `using` routine is only signaled to stop, and keeps its locks until it finishes.
+   */
   async quit(): Promise<void> {
     if (this.#expiresAt !== undefined) await this.giveUp();
     else this.#lose(new LockLostError('quit() was called'));

@@ -178,7 +178,8 @@ export class Membership<Value> implements AsyncDisposable {
   async #maintain(first: Written): Promise<void> {
     let written: Written | undefined = first;
     let failures = 0;
-    // A backup can contain the entry of an earlier process with this id, which is no successor.
+    // A backup can contain an earlier process's entry with this id, which must not be mistaken for
+    // a replacement.
     const stopListening = onStoreReplaced(this.#parts.client, () => {
       this.#hasJoined = false;
     });

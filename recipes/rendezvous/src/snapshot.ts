@@ -17,9 +17,9 @@ export interface Snapshot {
 
 export interface SnapshotOptions {
   readonly signal: AbortSignal;
-  /** How long a read waits for the cluster. Default: as long as any call. */
+  /** How long a read waits for the cluster. Default: the client's call timeout. */
   readonly timeoutMs?: number | undefined;
-  /** Yield only later states than this snapshot. */
+  /** Yield only states newer than this snapshot. */
   readonly after?: Snapshot;
 }
 

@@ -1,4 +1,4 @@
-/** The bytes that a member holds for its clients, over all connections and protocols, and their limit. */
+/** Limits the bytes that a member buffers for its clients, across all connections and protocols. */
 export class ByteBudget {
   bytes = 0;
   readonly bytesMax: number;

@@ -54,7 +54,10 @@ export class Heartbeats<Receiver> {
     return Math.floor(this.#monotonicMs() / this.#stepMs);
   }
 
-  /** Follows the clock, because timers of a busy process are late, and clients leave a member that is silent. */
+  /**
+   * Goes by the clock, because timers fire late in a busy process and clients abandon a silent
+   * member.
+   */
   #sendDue(): void {
     const now = this.#step;
     for (let step = Math.max(this.#lastStep, now - groupCount) + 1; step <= now; step++) {

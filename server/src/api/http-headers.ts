@@ -18,11 +18,11 @@ export function matchesTag(header: string | undefined, etag: string): boolean {
   return tags.includes(etag) || tags.includes('*');
 }
 
-/** Headers of responses that are sent while the client reads them, with which proxies forward each part at once. */
+/** Headers for streamed responses, which tell proxies to forward each chunk immediately. */
 export const streamHeaders = {
-  // Some proxies collect data to compress it.
+  // Some proxies buffer data to compress it.
   'cache-control': 'no-store, no-transform',
-  // For nginx, which otherwise collects 4 KiB.
+  // For nginx, which otherwise buffers 4 KiB.
   'x-accel-buffering': 'no',
 } as const;
 

@@ -33,7 +33,7 @@ export function limitIncompleteMessages(
   let timer: NodeJS.Timeout | undefined;
   const refuse = (reason: string): void => {
     webSocket.close(tryAgainLater, reason);
-    // Otherwise the client could go on sending until it answers the close frame.
+    // Otherwise the client could keep sending until it answers the close frame.
     webSocket.terminate();
   };
   const reading = {
@@ -42,7 +42,7 @@ export function limitIncompleteMessages(
       if (!webSocket.isPaused) socket.resume();
     },
   };
-  // Before the listener of `ws`, which must find the chunk unmasked.
+  // Runs before the `ws` listener, which must see the chunk already unmasked.
   socket.prependListener('data', (chunk: Buffer) => {
     const bytes = scanner.receive(chunk);
     if (bytes === 0 && held === 0) return;

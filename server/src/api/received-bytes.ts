@@ -1,8 +1,8 @@
 import { ByteBudget } from './byte-budget.ts';
 
-/** It takes a few milliseconds to receive so many bytes. */
+/** Receiving this many bytes takes a few milliseconds. */
 const turnBytesMax = 1024 * 1024;
-/** Paused streams that continue in one turn. Each reads at least one chunk of 64 KiB. */
+/** Paused streams to resume per event loop iteration. Each reads at least one 64 KiB chunk. */
 const resumedMax = 16;
 
 export interface PausableStream {
@@ -17,8 +17,8 @@ export class ReceivedBytes extends ByteBudget {
   #isScheduled = false;
 
   /**
-   * Call for each received chunk. After many bytes in one turn of the event loop, pauses the stream for a moment, so that
-   * the requests of other clients are read.
+   * Call for each received chunk. Briefly pauses the stream after many bytes in one event loop
+   * iteration, so that other clients' requests get read.
    */
   pace(stream: PausableStream, bytes: number): void {
     this.#turnBytes += bytes;

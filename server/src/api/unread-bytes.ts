@@ -2,9 +2,9 @@ import { ByteBudget } from './byte-budget.ts';
 
 /** It takes less than a millisecond to encode a smaller response. */
 export const largeBytes = 64 * 1024;
-/** After so many bytes, the rest waits for a later turn of the event loop. They take a few milliseconds to send. */
+/** Bytes to send per event loop iteration, which takes a few milliseconds. The rest waits. */
 const turnBytesMax = 1024 * 1024;
-/** Waiting callers that continue in one turn. */
+/** Waiting callers to resume per iteration. */
 const resumedMax = 64;
 
 /**
@@ -14,11 +14,11 @@ const resumedMax = 64;
 export class UnreadBytes extends ByteBudget {
   readonly #waiting = new Set<() => void>();
   #turnBytes = 0;
-  /** When the first bytes of this turn were added, by `performance.now()`. */
+  /** When this iteration's first bytes were added, by `performance.now()`. */
   #begunAt = 0;
   #isScheduled = false;
 
-  /** Whether some client has to read before any gets more. */
+  /** Whether the budget is exhausted, so that nothing more is sent until some client reads. */
   get isUsedUp(): boolean {
     return this.bytes >= this.bytesMax;
   }
@@ -47,8 +47,9 @@ export class UnreadBytes extends ByteBudget {
   }
 
   /**
-   * Lets one large response be built per turn. Returns undefined if a response of about `bytes` can be built at once.
-   * @param isGone if it returns true when the response can be built, the promise stays pending.
+   * Waits for capacity, allowing one large response per event loop iteration. Returns undefined if
+   * a response of about `bytes` can be built immediately.
+   * @param isGone if it returns true once there is capacity, the promise stays pending.
    */
   room(bytes: number, isGone = () => false): Promise<void> | undefined {
     if (bytes < largeBytes) return undefined;
@@ -79,7 +80,7 @@ export class UnreadBytes extends ByteBudget {
   }
 
   readonly #endTurn = (): void => {
-    // A small request needs several turns, so it gets as much time as the bytes took.
+    // Small requests need several iterations, so pause for as long as the sending took.
     const pauseMs = this.#turnBytes < turnBytesMax ? 0 : performance.now() - this.#begunAt;
     if (pauseMs > 0 && this.#waiting.size > 0) setTimeout(this.#startTurn, pauseMs);
     else this.#startTurn();

@@ -35,9 +35,9 @@ export interface BackupRead {
 }
 
 /**
- * Reads a whole backup, also one of an etcd, and verifies all checksums.
+ * Reads an entire Lockstep or etcd backup and verifies all checksums.
  * @param onChunk called with each verified chunk. Discard the chunks if this function throws.
- * @throws BackupError with file and offset; a system error if the file cannot be read.
+ * @throws BackupError with the file and offset, or a system error if the file cannot be read.
  */
 export function readBackup(file: string, onChunk?: (chunk: Uint8Array) => void): BackupRead {
   const descriptor = opened(file);

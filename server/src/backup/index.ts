@@ -3,7 +3,10 @@ export { BackupError } from '../storage/errors.ts';
 import { chooseLatin1 } from '../core/base/latin1.ts';
 import { nodeLatin1 } from '../io/node-latin1.ts';
 
-/** Backups of a cluster's state, and new clusters from backups. These functions use files, not a running member. */
+/**
+ * Verifies backups and creates new clusters from them. These functions operate on files, not on a
+ * running member.
+ */
 export { type BackupStatus, backupStatus } from './backup-file.ts';
 export * from './deprecated-exports.ts';
 export type { RevisionBump } from './new-cluster.ts';

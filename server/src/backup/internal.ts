@@ -1,4 +1,4 @@
-/** Inner names of backups, for the command. They may change with any version. */
+/** Internal backup exports for the CLI. They may change in any release. */
 
 // Chooses the fast decoder for Latin-1.
 import './index.ts';

@@ -1,4 +1,6 @@
-/** Tells whether one backup has all writes of another, from the first bytes of both. */
+/**
+ * Determines whether one backup contains all the writes of another, reading only the start of each.
+ */
 import { createReadStream } from 'node:fs';
 import { SeenEpochs } from '@lockstep/client/protocol';
 import { epochsMax } from '../core/cluster/history.ts';
@@ -13,7 +15,7 @@ export interface Lineage {
   readonly history: History;
 }
 
-/** The history is in one of the first chunks of a state. */
+/** The history ID and recent terms are stored within the first few chunks. */
 const firstChunks = 5;
 
 /** Returns undefined if the start of the file is damaged. */
@@ -33,7 +35,7 @@ export async function lineageOf(
       if (chunks >= firstChunks) break;
     }
   } catch {
-    // The start may be whole all the same.
+    // The start of the file may still be intact.
   }
   const [{ header }, { revision }] = [decoder, restorer];
   if (header === undefined || revision === undefined) return undefined;
@@ -41,16 +43,16 @@ export async function lineageOf(
 }
 
 /**
- * - `continues`: the newer backup has all writes of the older one.
- * - `distant`: nothing contradicts that, but too many elections lie between them to prove it.
- * - `setBack`: the store has lost writes of the older backup.
- * - `foreign`: they are of different stores.
+ * - `continues`: the newer backup contains all the writes of the older one.
+ * - `distant`: nothing contradicts that, but they are too many elections apart to prove it.
+ * - `setBack`: the store was rolled back and lost writes that the older backup contains.
+ * - `foreign`: the backups come from different stores.
  */
 export type Relation = 'continues' | 'distant' | 'setBack' | 'foreign';
 
 export function relationOf(newer: Lineage, older: Lineage): Relation {
   const { id, epochs } = older.history;
-  // A new cluster has no id at first.
+  // A new cluster has no history ID at first.
   if (newer.clusterId !== older.clusterId || (id !== '' && id !== newer.history.id))
     return 'foreign';
   if (newer.revision < older.revision) return 'setBack';

@@ -29,8 +29,8 @@ export interface WritesInLog {
 }
 
 /**
- * Reads the writes in the log of a stopped member from the entry `from` on, also those that it did not know to be
- * committed. Changes nothing.
+ * Reads the writes in a stopped member's log, starting at entry `from` and including those not
+ * known to be committed. Modifies nothing.
  * @throws Error if the directory is in use or not a data directory; CorruptionError.
  */
 export async function readLogWrites(dataDir: string, from: number): Promise<WritesInLog> {

@@ -18,8 +18,8 @@ import {
 export type RevisionBump = number | 'clock';
 
 /**
- * Returns the amount that raises a revision to that of the clock. The clock counts as the terms do,
- * faster than a store writes, so it is ahead of every cluster that began at an earlier time.
+ * Returns the bump that raises `revision` to one derived from the current time. Like terms, that
+ * number grows faster than a store can write, so it is ahead of every cluster created earlier.
  * @throws RangeError if the clock is not ahead of the revision.
  */
 function bumpToClock(revision: number, wallMs: number): number {
@@ -31,7 +31,7 @@ function bumpToClock(revision: number, wallMs: number): number {
   );
 }
 
-/** Returns the ids of a cluster that begins with one member. They differ for each directory. */
+/** Returns the IDs for a new single-member cluster. They are unique to the data directory. */
 export function soleIds(
   member: InitialMember,
   formerClusterId: string,
@@ -114,7 +114,7 @@ export class NewClusterState {
    */
   finish(bump: RevisionBump, wallMs = Date.now()): Machine {
     const machine = this.#restorer.finish();
-    // Older versions cannot store the former clusters.
+    // Older cluster versions cannot store former cluster IDs.
     machine.raiseClusterVersion(historyVersion);
     machine.history = restoredHistory(this.#clusterId, machine.history);
     // The new cluster has a log of its own.

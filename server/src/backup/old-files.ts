@@ -110,7 +110,7 @@ export function refuseUnfinished(disk: SystemDisk): void {
   try {
     checkFinished(disk);
   } catch (error) {
-    // The caller reads a damaged identity again, and may then find that the member was replaced.
+    // The caller rereads a corrupt identity file, and may then find that the member was replaced.
     if (!(error instanceof IncompleteDataError)) directoryFailed(disk)(error);
   }
 }

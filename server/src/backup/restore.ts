@@ -117,7 +117,7 @@ function restoredMember(options: RestoreOptions): NewMember {
       ? soleIds(own, header.clusterId, directoryId)
       : restoredIds(members, options.initialClusterToken, { ...mark, revisionBump });
   const state = new NewClusterState(recordsOf(members, memberIds), {
-    // A snapshot of an etcd names no cluster, but the old members must recognise a restore.
+    // An etcd snapshot has no cluster ID, but the old members must be able to detect the restore.
     clusterId: header.clusterId || (inPlace ? clusterIdIn(options.dataDir) : ''),
     keepsReplies: false,
   });
@@ -190,7 +190,7 @@ export async function makeMember(disk: Disk, what: NewMember): Promise<void> {
   });
 }
 
-/** Files of a member that failed to start, and of the file system. */
+/** Files left by a member that failed to start, or created by the file system. */
 const ignoredFiles =
   /^(lock\.(info|sock)|\.writable-\d+|identity\.json\.tmp|gave-way\.txt|lost\+found)$/;
 

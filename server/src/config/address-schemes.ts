@@ -22,7 +22,7 @@ const ports = {
   },
 } as const satisfies Readonly<Record<string, Port>>;
 
-/** Returns a URL of the port if it has URLs, and all of them are plaintext. */
+/** Returns one of the port's URLs if all of them are plaintext. */
 export function plaintextUrl(port: keyof typeof ports, raw: RawConfig): string | undefined {
   const urls = ports[port].addresses.flatMap((key) => urlsIn(raw[key]));
   return urls.some(isSecure) ? undefined : urls[0];
@@ -54,7 +54,10 @@ export function schemeProblems(raw: RawConfig, nameOf: SettingWording): string[]
   ];
 }
 
-/** Returns host:port of the addresses for metrics that are https URLs. The others are plaintext, also beside a certificate. */
+/**
+ * Returns the host:port of each https metrics URL. The other metrics addresses stay plaintext even
+ * if a certificate is configured.
+ */
 export function secureMetrics({ metricsListen }: RawConfig): readonly string[] {
   return urlsIn(metricsListen)
     .filter(isSecure)
@@ -66,7 +69,7 @@ function isSecure(url: string): boolean {
   return url.startsWith('https:');
 }
 
-/** Returns the URLs in a setting, which may be text, a list or a map. */
+/** Returns the URLs in a setting, which may be a string, a list or a map. */
 function urlsIn(given: unknown): readonly string[] {
   const text = typeof given === 'string' ? given : (JSON.stringify(given) ?? '');
   return text.match(/\bhttps?:\/\/[^\s,"]+/g) ?? [];

@@ -1,10 +1,12 @@
-/** The addresses at which other hosts connect. A port that listens on all addresses needs one. */
+/**
+ * Advertise addresses, which other hosts connect to. A port bound to a wildcard address needs one.
+ */
 import { splitAddress } from './setting-kinds.ts';
 import type { SettingWording } from './settings.ts';
 
 const sources = { advertise: 'listen', peerAdvertise: 'peerListen' } as const;
 
-/** Returns the problem with an address to which other hosts cannot connect. */
+/** Returns an error message if other hosts could not connect to the advertised address. */
 export function wildcardProblem(
   key: keyof typeof sources,
   given: { readonly [Key in keyof typeof sources | 'listen' | 'peerListen']?: string | undefined },
@@ -27,7 +29,10 @@ export function isLoopback(host: string): boolean {
   return /^(::1|localhost|127\..*)$/.test(host);
 }
 
-/** Replaces the host of a wildcard address by that of another address of this process, or by 127.0.0.1. */
+/**
+ * Replaces a wildcard host with the host of `other`, another address of this process, or with
+ * 127.0.0.1.
+ */
 export function reachable(address: string, other = '127.0.0.1:0'): string {
   return isWildcard(address) ? `${hostPart(other)}:${portOf(address)}` : address;
 }

@@ -118,7 +118,7 @@ test('quotation marks around a value are named', () => {
   assert.match(problemsOf({ name: '"a"' }).join(), /\(got "a", including the quotation marks\)$/);
 });
 
-test('all invalid names, numbers and levels are reported at once', () => {
+test("all invalid names, numbers and levels are reported together", () => {
   const problems = problemsOf({
     name: 'a b',
     heartbeatMs: 'soon',

@@ -1,7 +1,7 @@
 /**
- * The flags of `etcd`, grouped by how a member handles them. This file has only names and fixed texts, so
- * that the command line loads quickly; `etcd-settings.ts` translates the values. Each flag is also a
- * variable: --data-dir is ETCD_DATA_DIR.
+ * etcd's flags, grouped by how a member handles them. This file holds only names and constant
+ * strings, so that the CLI loads quickly; `etcd-settings.ts` translates the values. Each flag also
+ * has an environment variable: --data-dir is ETCD_DATA_DIR.
  */
 
 /** Flags that correspond to a setting with another name or format. */
@@ -81,7 +81,9 @@ export const etcdFixedFlags = [
 /** Flags that support only one value or a limited range. */
 export const [, , ...etcdFlagsWithFixedValue] = etcdFixedFlags;
 
-/** Flags without effect. A member accepts them and warns with this reason. */
+/**
+ * Flags that have no effect. A member accepts them and logs a warning with the reason given here.
+ */
 export const etcdIdleFlags = {
   'wal-dir': 'the log is in the data directory: put the data directory on the faster disk',
   'snapshot-count': 'snapshots depend on the size of the log, see --snapshot-bytes-min',
@@ -180,8 +182,8 @@ export const etcdIdleFlags = {
 } as const;
 
 /**
- * Flags that are refused with an alternative, because a member without the feature would be less protected or in
- * another cluster.
+ * Flags that are rejected with a suggested alternative, because ignoring them would leave the
+ * member less secure or in the wrong cluster.
  */
 export const etcdRefusedFlags = {
   'force-new-cluster':
@@ -195,7 +197,7 @@ export const etcdRefusedFlags = {
     'a member also connects with --peer-cert-file: give that certificate both usages, server and client',
 } as const;
 
-/** Flags whose value is optional: true or false. */
+/** Boolean flags, whose value is optional. */
 export const etcdSwitches: ReadonlySet<string> = new Set([
   'strict-reconfig-check',
   'pre-vote',

@@ -1,4 +1,7 @@
-/** Inner names that version 1.2 exported from `lockstep/server/etcd-settings`. The mark keeps editors from suggesting them. */
+/**
+ * Internal names that version 1.2 exported from `lockstep/server/etcd-settings`. They are marked
+ * deprecated so that editors don't suggest them.
+ */
 export {
   /** @deprecated Not meant for applications. */ durationMs,
   /** @deprecated Not meant for applications. */ type EtcdFile,

@@ -1,6 +1,7 @@
 /**
- * Reads the flags and variables of `etcd`, and merges them with those of Lockstep and the configuration file.
- * `etcd-flags.ts` lists the flags, `etcd-values.ts` translates their values.
+ * Reads etcd's flags and environment variables, and merges them with Lockstep's own and with the
+ * configuration file. `etcd-flags.ts` lists the flags, and `etcd-values.ts` translates their
+ * values.
  */
 import { nearest } from '@lockstep/client/protocol';
 import { plaintextUrl } from './address-schemes.ts';
@@ -47,7 +48,7 @@ export interface MergedSettings extends EtcdSettings {
   readonly selfSigned: readonly SelfSigned[];
 }
 
-/** The settings of a configuration file with the names of etcd. */
+/** The settings in a configuration file that use etcd's names. */
 export interface EtcdFile {
   readonly given: EtcdGiven;
   /** The path of the file, for messages. */
@@ -67,11 +68,11 @@ interface Source {
 }
 
 /**
- * Merges the command line, the variables and the file, each with the names of Lockstep and of etcd. Flags
- * override variables, `LOCKSTEP_*` variables override `ETCD_*` variables, and variables override the file.
- * @param file the settings in the file with the names of Lockstep.
- * @throws ConfigError for unsupported etcd flags, and for a setting that the command line or the file has under both
- * names.
+ * Merges flags, environment variables and the file, each of which may use Lockstep's names or
+ * etcd's. In order of precedence: flags, `LOCKSTEP_*`, `ETCD_*`, then the file.
+ * @param file the settings in the file that use Lockstep's names.
+ * @throws ConfigError for unsupported etcd flags, or if the command line or the file has a setting
+ * under both names.
  */
 export function mergeSources(
   options: Options,
@@ -161,8 +162,8 @@ export function mergeSources(
 }
 
 /**
- * etcd has one list of client URLs, which is `listen` and `alsoListen` here: a higher source that sets `listen`
- * replaces the whole list.
+ * etcd's single list of client URLs maps to `listen` and `alsoListen`, so a higher-precedence
+ * source that sets `listen` replaces the whole list.
  */
 function withClientUrls(sources: readonly Source[], ofEtcd: readonly Source[]): readonly Source[] {
   return sources.map((source, at) => {
@@ -173,8 +174,8 @@ function withClientUrls(sources: readonly Source[], ofEtcd: readonly Source[]): 
 }
 
 /**
- * Removes etcd's flags and variables if `--config-file` or its variable is given. Existing units have variables that
- * contradict the file, and etcd ignores them.
+ * Drops etcd's flags and environment variables if `--config-file` or `ETCD_CONFIG_FILE` is set.
+ * etcd ignores them, so existing systemd units may have some that contradict the file.
  */
 function withoutReplaced(
   options: Options,
@@ -218,7 +219,7 @@ function refuseTwice(
       settingKeys
         .filter((key) => set[key] !== undefined && own[key] !== undefined)
         .map(settingName)
-        // etcd accepts two of its own flags, such as --debug and --log-level.
+        // etcd allows two of its own flags for one setting, such as --debug and --log-level.
         .filter((other) => !etcdReaders.has(other))
         .map((other) => `${say(name)} and ${say(other)} are the same setting; use only one of them`)
     );
@@ -227,8 +228,8 @@ function refuseTwice(
 }
 
 /**
- * Returns the unknown ETCD variables, except variables that Kubernetes sets for a service named "etcd" and
- * variables of container images.
+ * Returns unknown `ETCD_*` environment variables, except those set by container images, or by
+ * Kubernetes for a service named "etcd".
  */
 function unknownVariables(environment: Environment): string[] {
   const known = new Set([...etcdReaders.keys()].map(etcdVariable));
@@ -243,7 +244,10 @@ function unknownVariables(environment: Environment): string[] {
     .sort();
 }
 
-/** Returns unknown variables that resemble a setting. Other variables with this prefix may belong to CLI commands. */
+/**
+ * Returns unknown environment variables that resemble a setting. Others with this prefix may belong
+ * to CLI commands.
+ */
 function misspeltVariables(environment: Environment): string[] {
   const prefix = 'LOCKSTEP_';
   const known = settingKeys.map((key) => settingVariable(key).slice(prefix.length));
@@ -281,7 +285,7 @@ export function etcdVariable(name: string): string {
   return `ETCD_${name.replaceAll('-', '_').toUpperCase()}`;
 }
 
-/** Returns the name of a flag in the options of commander. */
+/** Returns a flag's key in commander's parsed options. */
 function optionName(name: string): string {
   return name.replace(/-([a-z0-9])/g, (_, letter: string) => letter.toUpperCase());
 }
@@ -328,7 +332,7 @@ function readEtcd(
   return { raw, warnings, nameOf: (key) => names.get(key) ?? asFlag(key) };
 }
 
-/** Adds the URLs for HTTP only to the client URLs, which serve all APIs. */
+/** Merges the HTTP-only URLs into the client URLs, which serve all APIs. */
 function withHttpUrls(given: EtcdGiven): EtcdGiven {
   const { 'listen-client-http-urls': http = '', 'listen-client-urls': urls } = given;
   if (http === '') return given;
@@ -399,7 +403,7 @@ function selfSignedOf(
   };
 }
 
-/** With one CA for both ports, only the allowed names keep clients from the peer port. */
+/** If both ports share a CA, only the list of allowed names keeps clients off the peer port. */
 function refuseEmptyMemberNames(raw: RawConfig, environment: Environment): void {
   const keys = ['peerCertAllowedCn', 'peerCertAllowedHostname'] as const;
   const hasOneCa = raw.trustedCaFile !== undefined && raw.trustedCaFile === raw.peerTrustedCaFile;

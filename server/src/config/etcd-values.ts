@@ -11,7 +11,7 @@ import { hostPortOf, splitAddress } from './setting-kinds.ts';
 import type { RawConfig, SettingKey } from './settings.ts';
 import { booleanOf, durationMs } from './units.ts';
 
-/** The result of translating a flag. The texts follow the name of the flag. */
+/** The result of translating a flag. Its messages are printed after the flag's name. */
 interface Meaning {
   readonly set?: RawConfig;
   readonly warning?: string;
@@ -160,7 +160,7 @@ function firstProblem(urls: readonly string[]): string | undefined {
   return urls.map(urlProblem).find((found) => found !== undefined);
 }
 
-/** Reads a setting with one address, which is a list of URLs in etcd. */
+/** Reads a setting that takes one address here but a list of URLs in etcd. */
 function oneUrl(key: SettingKey): Reader {
   return (value) => {
     const urls = urlsOf(value);
@@ -179,7 +179,7 @@ function initialCluster(value: string): Meaning {
   const urls = new Map<string, string[]>();
   for (const entry of urlsOf(value)) {
     const [, name = '', url = ''] = /^([^=]+)=(\w+:\/\/.*)$/.exec(entry) ?? [];
-    // Without URLs this is not written for etcd, and a repeated name is a mistake.
+    // A value without URLs was not written for etcd, so a duplicate name is a mistake.
     if (url === '') return { set: { initialCluster: value } };
     urls.set(name, [...(urls.get(name) ?? []), url]);
   }
@@ -248,7 +248,7 @@ function logLevel(value: string): Meaning {
 }
 
 function corruptCheck(value: string): Meaning {
-  // In a configuration file of etcd, a plain number is in nanoseconds.
+  // In an etcd configuration file, a bare number means nanoseconds.
   const ms = durationMs(/^\d+$/.test(value) ? `${value}ns` : value);
   if (ms === undefined) return { problem: `is "${value}"; use a duration such as 4h` };
   if (ms > 0) return { set: { hashCheckMs: ms } };

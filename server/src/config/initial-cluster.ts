@@ -22,8 +22,8 @@ export interface Found {
 }
 
 /**
- * Returns the peer addresses of the running cluster to join; undefined if the member starts a new cluster. The list is
- * empty if the DNS has the addresses.
+ * Returns the peer addresses of the cluster to join, or undefined if the member starts a new
+ * cluster. The list is empty when using DNS discovery.
  */
 export function joinOf(
   given: JoinSettings,

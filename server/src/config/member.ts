@@ -203,7 +203,10 @@ export function openPeerPortWarning(address: string, nameOf: SettingWording = as
   );
 }
 
-/** The clients of Lockstep count on the default. A value outside the range is no error, because etcd's files may have one. */
+/**
+ * Lockstep clients rely on the default. An out-of-range value is clamped rather than rejected,
+ * because etcd configuration files may contain one.
+ */
 function limitWithin(
   key: 'maxRequestBytes' | 'maxTxnOps',
   given: Pick<MemberConfig, typeof key>,
@@ -220,7 +223,10 @@ function limitWithin(
   return { [key]: used };
 }
 
-/** Returns the sizes that depend on the memory. Only the quota is reduced if it is given. */
+/**
+ * Returns the sizes that depend on available memory. Of those set explicitly, only the quota is
+ * ever reduced.
+ */
 function sizesOf(
   given: { readonly [Key in MemorySize]?: number | undefined },
   heapBytesMax: number,
@@ -254,7 +260,9 @@ function ownEntry(
   return isSame ? entry?.address : undefined;
 }
 
-/** Returns the address of this member as the initial cluster writes it, which all members know. */
+/**
+ * Returns this member's address as written in the initial cluster, the form that all members know.
+ */
 function asListed(
   address: string,
   { name, initialCluster = [] }: { name: string; initialCluster?: ClusterEntry[] | undefined },
@@ -303,18 +311,18 @@ const mebibyte = 1024 * 1024;
 
 /** V8's heap limit includes its young generation, which cannot hold the state of the store. */
 const youngBytes = 48 * mebibyte;
-/** The program and the requests in progress. */
+/** Reserved for the program itself and in-flight requests. */
 const programBytes = 64 * mebibyte;
 
 /**
- * The part of the heap for each kind of log entries in memory: those since the last snapshot when a member starts, those
- * kept for slow members, and those not committed. Small entries take four times their size.
+ * The share of the heap for each kind of in-memory log entry: those replayed at startup, those kept
+ * for slow members, and uncommitted ones. Small entries take four times their encoded size.
  */
 const logPart = 1 / 32;
 const logBytesMin = 2 * mebibyte;
 
 interface MemorySizes {
-  /** The quota cannot be higher, and is this by default if that is less than 2 GiB. */
+  /** The upper limit for the quota, and also its default if below 2 GiB. */
   readonly quotaBytesMax: number;
   readonly walSegmentBytes: number;
   readonly snapshotBytesMin: number;
@@ -338,7 +346,9 @@ function memorySizes(heapBytesMax: number): MemorySizes {
   };
 }
 
-/** Returns the largest state that a heap holds, without the reserve that the highest quota leaves. */
+/**
+ * Returns the largest state that fits in the heap, without the safety margin of the maximum quota.
+ */
 export function stateBytesMax(heapBytesMax: number): number {
   return 1.25 * memorySizes(heapBytesMax).quotaBytesMax;
 }

@@ -11,7 +11,7 @@ export interface ClusterEntry {
 
 type WithUnit = (text: string) => number | undefined;
 
-/** @param withUnit parses text that is more than a number, such as `1h`. */
+/** @param withUnit parses a value that has a unit, such as `1h`. */
 export const wholeNumber = (least: number, most: number, withUnit: WithUnit = () => undefined) =>
   z.preprocess(
     (given) => {
@@ -41,7 +41,7 @@ export const seconds = (least: number, most: number) =>
 
 export const bytes = (least: number) => wholeNumber(least, 2 ** 40, sizeBytes);
 
-/** One of the words, which are in lower case, in any case. */
+/** Accepts one of `words` (given in lowercase), ignoring case. */
 export const oneOf = <const Word extends string>(words: readonly [Word, ...Word[]]) =>
   z.preprocess(
     (given) => (typeof given === 'string' ? given.trim().toLowerCase() : given),
@@ -55,13 +55,13 @@ export const memberName = text.regex(
   'must be at most 64 letters, digits, ".", "_" or "-", starting with a letter or digit',
 );
 
-/** `NAME` or `NAME:COLOUR`. The style sheet of the console has the same colours. */
+/** `NAME` or `NAME:COLOR`. The colors match the console's style sheet. */
 export const consoleLabel = text.regex(
   /^[^:]{1,40}(?::(?:red|orange|green|blue|violet))?$/,
   'must be a name of at most 40 characters, optionally followed by :red, :orange, :green, :blue or :violet',
 );
 
-/** A domain name, without the dot at its end. */
+/** A domain name without its trailing dot. */
 export const dnsName = text
   .transform((given) => given.replace(/\.$/, ''))
   .refine(
@@ -80,7 +80,7 @@ export const address = z
     return z.NEVER;
   });
 
-/** Comma-separated text, or an array. */
+/** A comma-separated string or an array. */
 export const list = z.preprocess(
   (given) =>
     typeof given === 'string'
@@ -98,7 +98,7 @@ export const origins = z.preprocess(
   list,
 );
 
-/** Addresses as comma-separated text or an array. */
+/** Addresses as a comma-separated string or an array. */
 export const addresses = z.preprocess(
   (given) =>
     typeof given === 'string' ? given.split(',').filter((part) => part.trim() !== '') : given,
@@ -144,7 +144,7 @@ export const cluster = z.preprocess(
     }),
 );
 
-/** A boolean, or its text; a flag without a value is true. */
+/** A boolean or its string form. A flag without a value is true. */
 export const yesOrNo = z.preprocess(
   (given) => (typeof given === 'string' ? (booleanOf(given) ?? given) : given),
   z.boolean('must be true or false'),

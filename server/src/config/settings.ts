@@ -140,7 +140,10 @@ export type Settings = {
     | undefined;
 };
 
-/** Settings from a flag, a variable or a file before validation. Undefined settings get their defaults. */
+/**
+ * Unvalidated settings from flags, environment variables or a file. Undefined settings get their
+ * defaults.
+ */
 export type RawConfig = { readonly [Key in SettingKey]?: unknown };
 
 export const settingKeys = Object.keys(schema.shape) as readonly SettingKey[];

@@ -1,4 +1,4 @@
-/** Reads settings from program options, flags and variables, and merges them. */
+/** Reads and merges settings from programmatic options, flags and environment variables. */
 import { nearest } from '@lockstep/client/protocol';
 import { ConfigError } from './config-error.ts';
 import {
@@ -39,15 +39,20 @@ function given(entries: readonly (readonly [key: string, value: unknown])[]): Ra
   return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
 }
 
-/** A container image sets its own defaults in variables with this prefix. All other settings override them. */
+/**
+ * A container image sets its defaults in environment variables with this prefix. Every other source
+ * overrides them.
+ */
 export const defaultPrefix = 'LOCKSTEP_DEFAULT_';
 
-/** Returns the name of the variable for the default of a setting, such as `LOCKSTEP_DEFAULT_DATA_DIR`. */
+/**
+ * Returns the environment variable for a setting's default, such as `LOCKSTEP_DEFAULT_DATA_DIR`.
+ */
 export function defaultVariable(key: SettingKey): string {
   return settingVariable(key).replace('LOCKSTEP_', defaultPrefix);
 }
 
-/** Returns the settings from variables, by default `LOCKSTEP_*`. Empty variables are ignored. */
+/** Reads settings from environment variables (`LOCKSTEP_*` by default), ignoring empty ones. */
 export function rawFromEnvironment(
   environment: Readonly<Record<string, string | undefined>>,
   nameOf: SettingWording = settingVariable,

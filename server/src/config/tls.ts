@@ -200,7 +200,7 @@ function portTls(
 
 const nodeVersions = { 'TLS1.2': 'TLSv1.2', 'TLS1.3': 'TLSv1.3' } as const;
 
-/** Translates the names of cipher suites in etcd (those of Go and the IANA) to OpenSSL's. */
+/** Maps etcd's cipher suite names (as used by Go and IANA) to OpenSSL's. */
 
 const tls13 = ['TLS_AES_128_GCM_SHA256', 'TLS_AES_256_GCM_SHA384', 'TLS_CHACHA20_POLY1305_SHA256'];
 

@@ -2,7 +2,10 @@
 
 import { parseDuration } from '@lockstep/client/internal/base';
 
-/** Parses a duration as etcd does, such as `1h30m`, which has no days. Returns undefined if it is invalid. */
+/**
+ * Parses an etcd-style duration such as `1h30m` (days are not supported). Returns undefined if it
+ * is invalid.
+ */
 export function durationMs(text: string): number | undefined {
   const ms = parseDuration(text);
   return ms === undefined || text.includes('d') ? undefined : Math.round(ms);

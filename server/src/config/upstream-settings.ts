@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { bytes, hostPortOf, text } from './setting-kinds.ts';
 
-/** The port of an endpoint without one. */
+/** The default port for an endpoint. */
 const etcdPort = 2379;
 
 /** http://host:port, https://host:port or host:port; the port is 2379 if it is missing. */

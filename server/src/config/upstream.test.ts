@@ -79,7 +79,7 @@ test('the files for the upstream cluster select TLS, also without a scheme', () 
   assert.deepEqual(half, ['--upstream-key-file also requires --upstream-cert-file']);
 });
 
-test('settings of members are refused on the command line, and ignored in variables and files', () => {
+test("member-only settings are rejected as flags, and ignored in environment variables and files", () => {
   const raw = { upstream, initialCluster: 'a=127.0.0.1:1', dataDir: '/data', quotaBytes: 'x' };
   const [problem = '', ...more] = problemsOf(raw);
   assert.match(problem, /^--data-dir, --initial-cluster, --quota-bytes cannot be combined with/);
@@ -92,7 +92,7 @@ test('settings of members are refused on the command line, and ignored in variab
   assert.match(warnings.join(), /^ignoring --initial-cluster, --quota-bytes because/);
 });
 
-test('all problems with the settings of a gateway are reported at once', () => {
+test("all problems with a gateway's settings are reported together", () => {
   const problems = problemsOf({ upstream: '::1', dataDir: '/data', logLevel: 'loud' });
   assert.equal(problems.length, 3, problems.join('\n'));
 });

@@ -22,7 +22,7 @@ export interface UpstreamTls {
   /** The certificate that the gateway presents, and its key. */
   readonly certFile?: string | undefined;
   readonly keyFile?: string | undefined;
-  /** The authorities that verify the members of the cluster; undefined for those of Node. */
+  /** The CA certificates used to verify the cluster's members; undefined uses Node's defaults. */
   readonly caFile?: string | undefined;
 }
 
@@ -51,20 +51,21 @@ export interface GatewayConfig
   readonly upstream: readonly string[];
   /** Undefined if all connections are plaintext. */
   readonly upstreamTls?: UpstreamTls | undefined;
-  /** The memory for replies to serializable reads; 0 if they are not cached. */
+  /** Cache size for replies to serializable reads; 0 disables the cache. */
   readonly cacheBytes: number;
 }
 
 export interface GatewaySources {
   /** Returns the name of a setting in messages. */
   readonly nameOf?: SettingWording | undefined;
-  /** Returns where a setting was given; undefined if another setting caused it. */
+  /** Returns where a setting was given; undefined if it was derived from another setting. */
   readonly sourceOf?: ((key: SettingKey) => SettingSource | undefined) | undefined;
 }
 
 /**
- * Validates the settings of a gateway and adds the defaults. A setting that only members have is refused on the
- * command line, and ignored with a warning in a variable or file, which a host may share with a member.
+ * Validates a gateway's settings and adds the defaults. A member-only setting is rejected on the
+ * command line, but ignored with a warning in the environment or a file, which may be shared with a
+ * member on the same host.
  * @throws ConfigError with all problems.
  */
 export function resolveGatewayConfig(
@@ -155,7 +156,7 @@ function upstreamOf(
   return { upstream: urls, upstreamTls: isTls ? { certFile, keyFile, caFile } : undefined };
 }
 
-/** An etcd on the same host often has the default port of the gateway. */
+/** An etcd server on the same host often uses the gateway's default port. */
 function refuseLoop(
   listening: readonly string[],
   upstream: readonly string[],

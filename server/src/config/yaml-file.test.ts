@@ -66,7 +66,7 @@ peer-transport-security:
   });
 });
 
-test('files of Windows are read: byte order mark, UTF-16 and any line ends', async () => {
+test("Windows files are supported: byte order marks, UTF-16 and any line endings", async () => {
   const text = '\ufeffname: a\r\ndata-dir: /x\r';
   const [little, big] = [Buffer.from(text, 'utf16le'), Buffer.from(text, 'utf16le').swap16()];
   for (const bytes of [Buffer.from(text), little, big]) {

@@ -1,4 +1,4 @@
-/** Reads the configuration file: YAML with the names of Lockstep and of etcd. */
+/** Reads the YAML configuration file, which may use Lockstep's setting names or etcd's. */
 import { isObject, messageOf } from '@lockstep/client/internal/base';
 import { nearest } from '@lockstep/client/protocol';
 import { ConfigError } from './config-error.ts';
@@ -13,7 +13,7 @@ export interface FileSettings {
   readonly etcd: EtcdGiven;
 }
 
-/** etcd's groups of settings in the file, with the flag for each name in them. */
+/** etcd's nested sections in the file, each with a function that maps its keys to flags. */
 const groups: Readonly<Record<string, (name: string) => string>> = {
   'client-transport-security': (name) => name.replace(/^allowed-/, 'client-cert-allowed-'),
   'peer-transport-security': (name) => `peer-${name.replace(/^allowed-/, 'cert-allowed-')}`,
@@ -50,7 +50,8 @@ export async function readYaml(source: string | Uint8Array, where: string): Prom
     const isText = typeof value === 'string';
     if (key === undefined && !etcdReaders.has(name)) problems.push(unknown(name, own.keys()));
     else if (value === null || value === '') {
-      // Without a value, as templates write it, a setting has its default. Allowed names have none that is safe.
+      // An empty value, common in templated files, selects the default. The allowed-name settings
+      // have no safe default.
       if (key !== undefined && name.includes('-cert-allowed-')) raw[key] = '';
     } else if (key !== undefined && !(isText && etcdReaders.has(name))) raw[key] = value;
     else if (isText || Array.isArray(value)) etcd[name] = String(value);
@@ -60,7 +61,7 @@ export async function readYaml(source: string | Uint8Array, where: string): Prom
   return { raw, etcd };
 }
 
-/** Returns text for each scalar, because names and tokens may look like numbers: `name: 007`. */
+/** Parses every scalar as a string, because names and tokens may look like numbers: `name: 007`. */
 async function parse(source: string, where: string): Promise<unknown> {
   // A bundle has only the default export of this CommonJS module.
   const { default: yaml } = await import('yaml');

@@ -32,7 +32,7 @@ export function unite(spans: KeySpan[]): readonly KeySpan[] {
   return united;
 }
 
-/** Finds the span that contains `key`. `spans` must be the result of {@link unite}. */
+/** Finds the span that contains `key`. `spans` must be the result of {@link mergeSpans}. */
 export function spanAt(spans: readonly KeySpan[], key: string): KeySpan | undefined {
   let low = 0;
   let high = spans.length;

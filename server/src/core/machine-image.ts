@@ -67,7 +67,7 @@ export const historyMessage: Message<History> = new Message({
 export const marksMessage = new Message({
   /** The time of the latest write, in seconds. */
   time: count(),
-  /** The log index of the latest erasure. No file may keep an earlier entry or state. */
+  /** The log index of the latest erasure. No file may retain entries or state from before it. */
   erasedIndex: count(),
 });
 

@@ -175,7 +175,7 @@ export class Machine {
       return { reply: { type: 'refused', code, revision }, events: nothing };
     }
     const ran = yield* this.#run(envelope, index, pace);
-    // The service proposes an unchecked write again, with the same number.
+    // The service validates the write and proposes it again with the same sequence number.
     if (ran === unchecked) return ran;
     this.replies.record(once, ran.reply, this.store.writtenRevision, replyBytes(ran.reply));
     return ran;
@@ -233,7 +233,7 @@ export class Machine {
     if (proposedAt === 0) return unknownOrigin;
     const user = authInfo?.user ?? '';
     const writtenAt = Math.max(proposedAt, this.marks.time);
-    // The versions of all keys share the string of the user's record.
+    // Reuse the name string from the user's record, so that all key versions share one copy.
     return { writtenAt, author: this.auth.state.user(user)?.name ?? user };
   }
 
@@ -272,7 +272,7 @@ export class Machine {
   #discarded(refused: RevisionRefusal | undefined, now: number): Reply {
     if (refused === undefined) {
       this.archive.clear(this.store, now);
-      // Ends the effect of a clock that was far ahead.
+      // Resets a timestamp left by a clock that was far ahead.
       this.marks = { ...this.marks, time: Math.min(this.marks.time, now) };
     }
     return this.#doneUnless(refused);

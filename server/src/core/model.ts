@@ -21,11 +21,11 @@ export function withoutValue(kv: KeyValue): KeyValue {
   return { ...kv, value: emptyBytes };
 }
 
-/** Reads the changes of a range, also compacted ones that the archive has. */
+/** Reads the changes to a range, including compacted ones that are still in the archive. */
 export interface ChangesRequest extends KeyRange {
   /** The latest revision to return; 0 for the current one. */
   readonly revision: number;
-  /** Of `revision` itself, return only keys after this key. */
+  /** Within `revision` itself, return only keys after this one. */
   readonly after: ByteString;
   /** At least 1. */
   readonly limit: number;
@@ -59,7 +59,7 @@ export interface RecallReply {
   readonly unknown: readonly KeyValue[];
   /** The last key of the chunk if more keys follow. */
   readonly after: ByteString | undefined;
-  /** False if keys may be missing that were deleted since. */
+  /** False if keys that have since been deleted may be missing. */
   readonly complete: boolean;
 }
 
@@ -126,7 +126,10 @@ export interface History {
   readonly id: string;
   /** The clusters whose state was restored into this one, the latest first. */
   readonly formerClusterIds: readonly string[];
-  /** The latest terms, oldest first. A store whose disks were set back keeps its id, but continues with another term. */
+  /**
+   * Recent terms, oldest first. A store whose disks were rolled back keeps its ID but continues
+   * with a different term.
+   */
   readonly epochs: readonly Epoch[];
 }
 
@@ -139,7 +142,7 @@ export interface AuthRights {
   mayWriteAll(keyFrom: (start: string) => string | undefined): boolean;
 }
 
-/** Users, roles and rights at one moment. Immutable: a change creates a new object. */
+/** An immutable snapshot of users, roles and permissions. */
 export interface AuthView {
   readonly enabled: boolean;
   readonly revision: number;
@@ -151,7 +154,7 @@ export interface AuthView {
   userNames(): readonly string[];
   /** Sorted. */
   roleNames(): readonly string[];
-  /** Returns no rights for an unknown user. */
+  /** An unknown user has no permissions. */
   rights(name: string): AuthRights;
 }
 

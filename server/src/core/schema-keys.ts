@@ -33,7 +33,10 @@ export function takesSchema(prefix: string): boolean {
   );
 }
 
-/** Returns what a check of the prefix reads: its keys, and the shapes of the folders above it. */
+/**
+ * Returns the ranges read when validating the prefix: its keys, and the document shapes of its
+ * parent folders.
+ */
 export function checkedRanges(prefix: string): KeyRange[] {
   const above = prefix
     .split('/')

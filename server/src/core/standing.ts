@@ -1,8 +1,8 @@
-/** Finds where an entry stands in the queue of a lock or election. */
+/** Finds an entry's position in a lock or election queue. */
 import type { ByteString, Relation } from '@lockstep/client/protocol';
 import { type KeyRange, type KeyValue, withoutValue } from './model.ts';
 
-/** An entry, and the rule for the keys that it waits for. */
+/** A queue entry, and the rule that determines which keys block it. */
 export interface Place {
   readonly key: ByteString;
   readonly createRevision: number;
@@ -19,7 +19,7 @@ export interface Standing {
   readonly isOnly: boolean;
 }
 
-/** Takes the keys of the queues in any order. */
+/** Accepts the keys of the queues in any order. */
 export class StandingFinder {
   readonly #place: Place;
   #exists = false;
@@ -30,7 +30,7 @@ export class StandingFinder {
     this.#place = place;
   }
 
-  /** Returns true if the key decides, unless a newer one does. */
+  /** Returns true if no key older than this one can affect the result. */
   take(kv: KeyValue): boolean {
     const { key, createRevision } = this.#place;
     if (kv.createRevision >= createRevision) {

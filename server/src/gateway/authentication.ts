@@ -7,15 +7,15 @@ import { anyone, type Caller } from '../service/caller.ts';
 import type { UpstreamCalls } from './calls.ts';
 import { GatewayTokens, type ReadToken } from './tokens.ts';
 
-/** The lifetime of etcd's simple tokens, which begins again with each use. */
+/** The lifetime of etcd's simple tokens, which restarts with each use. */
 const simpleTokenMs = 300_000;
-/** A login that was not used for this long is repeated, before its token expires. */
+/** Log in again if a token has been unused for this long, before it expires. */
 const unusedMsMax = simpleTokenMs / 2;
-/** A login with a JWT is repeated this long before the JWT expires. */
+/** Log in again this long before a JWT expires. */
 const marginMs = 5_000;
-/** Limit of the logins that are kept for requests with a password. */
+/** How many logins are cached for requests that carry a password. */
 const loginsMax = 1_000;
-/** Each login takes a member of etcd a tenth of a second. */
+/** Each login costs an etcd member a tenth of a second. */
 const runningMax = 64;
 
 export interface UpstreamAuthenticationOptions {
@@ -117,13 +117,16 @@ export class UpstreamAuthentication implements Authenticator {
     return user;
   }
 
-  /** Returns when a login must be repeated that is used now. */
+  /** Returns when to log in again, given that the token is being used now. */
   #repeatAtMs(token: string): number {
     const { expiresAtMs } = this.#read(token);
     return expiresAtMs === undefined ? this.#wallMs() + unusedMsMax : expiresAtMs - marginMs;
   }
 
-  /** Drops the kept login of a user whose token the cluster refused, so that the next request logs in again. */
+  /**
+   * Drops the cached login of a user whose token the cluster rejected, so that the next request
+   * logs in again.
+   */
   forget({ token }: UpstreamUser): void {
     for (const [fingerprint, login] of this.#logins) {
       if (login.token === token) this.#logins.delete(fingerprint);

@@ -72,7 +72,7 @@ export interface EtcdUser {
   ): Promise<MessageShape<Method['output']>>;
 }
 
-/** The functions that run methods of the store as calls of etcd, which `etcd` sends. */
+/** Functions that implement store methods as etcd calls, sent through `etcd`. */
 export type EtcdHandlers<Etcd, Names extends StoreMethod> = {
   readonly [Name in Names]: (
     etcd: Etcd,

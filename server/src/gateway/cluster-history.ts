@@ -24,33 +24,37 @@ interface SeenChange {
   readonly user: UpstreamUser | undefined;
 }
 
-/** Losses without a confirmation in between are rare, so that few witnesses wait. */
+/** Repeated disconnects without a confirmation in between are rare, so few checkpoints pile up. */
 const witnessesMax = 8;
-/** Half of the usual `--bump-revision`. At 10,000 writes a second, an etcd needs 14 hours for it. */
+/**
+ * Half the usual `--bump-revision`. At 10,000 writes a second, etcd takes 14 hours to advance this
+ * far.
+ */
 const bumpMin = 500_000_000;
 
 /** What the cluster says about a change. `unknown` is final, as after a compaction. */
 type Finding = 'present' | 'missing' | 'denied' | 'unknown';
 
 /**
- * Compares the history of a cluster with what a gateway knows of it. A cluster that is restored at the same addresses keeps
- * its id, and its new revisions may have passed the old ones before the gateway reaches it again.
+ * Detects a restored cluster by comparing its history with what the gateway has seen. A cluster
+ * restored at the same addresses keeps its id, and its revision may pass the old one before the
+ * gateway reconnects.
  */
 export class ClusterHistory {
   readonly #options: ClusterHistoryOptions;
   readonly #leaderRevision: FreshRevision;
-  /** The latest change that any client has seen since the latest loss of a connection. */
+  /** The latest change that any client has seen since the last disconnect. */
   #latest: SeenChange | undefined;
-  /** Changes from before losses, which the cluster must still have. The latest of them is the last one. */
+  /** Changes seen before disconnects, oldest first. The cluster must still have them. */
   #witnesses: SeenChange[] = [];
-  /** Witnesses that no user could read so far, and the attempt of each later user. */
+  /** Checkpoints that no user could read so far, and each later user's attempt to read them. */
   #unread: readonly SeenChange[] = [];
   #attempts = new WeakMap<UpstreamUser, Promise<void>>();
   /** The revision of the cluster at the latest comparison. */
   #revision = Number.POSITIVE_INFINITY;
-  /** The largest index in the log of the cluster that a member has reported. */
+  /** The highest Raft log index that any member has reported. */
   #index = 0n;
-  /** Lost connections, and how many of them had been counted when the history was confirmed. */
+  /** The disconnect count, and its value when the history was last confirmed. */
   #losses = 0;
   #confirmed = 0;
   #confirming: Promise<void> | undefined;
@@ -69,7 +73,10 @@ export class ClusterHistory {
     if (kv.modRevision >= (this.#latest?.kv.modRevision ?? 0)) this.#latest = { kv, user };
   }
 
-  /** A connection to the cluster was lost, which may have been restored since. Later changes can be those of the new history. */
+  /**
+   * Records a disconnect. The cluster may have been restored since, so later changes may belong to
+   * a new history.
+   */
   lost(): void {
     this.#losses++;
     if (this.#latest === undefined) return;
@@ -79,11 +86,12 @@ export class ClusterHistory {
   }
 
   /**
-   * Finds out whether the cluster still has the known history, if a connection was lost. No watch may begin before.
+   * After a disconnect, verifies that the cluster still has the known history. No watch may start
+   * until then.
    * @param user a user whose token may still be valid.
-   * @param kv the latest change that the watch of the user has received.
-   * @throws TableError (rejects) `no_leader` if the cluster has another history or does not answer; `invalid_auth_token` if
-   * all users must log in again.
+   * @param kv the latest change that the user's watch has received.
+   * @throws TableError (rejects) `no_leader` if the cluster has a different history or does not
+   * answer; `invalid_auth_token` if all users must log in again.
    */
   async confirm(user: UpstreamUser | undefined, kv?: KeyValue): Promise<void> {
     if (this.#confirmed !== this.#losses) {
@@ -112,7 +120,7 @@ export class ClusterHistory {
     try {
       await this.confirm(user);
     } catch (error) {
-      // That no user can read an earlier change must not stop all writes.
+      // Don't fail all writes just because no user can read an earlier change.
       if (error instanceof TableError && error.code === 'invalid_auth_token') return;
       throw new TableError(
         'timeout',
@@ -128,7 +136,7 @@ export class ClusterHistory {
 
   async #confirm(user: UpstreamUser | undefined, kv: KeyValue | undefined): Promise<void> {
     const [losses, witnesses] = [this.#losses, this.#witnesses];
-    // This needs no user, and a restore may have ended all tokens.
+    // This check needs no user, which matters because a restore may have invalidated all tokens.
     await this.compareProgress();
     const unread = new Set(this.#unread);
     for (const seen of kv === undefined ? [...witnesses] : [...witnesses, { kv, user }]) {
@@ -157,8 +165,8 @@ export class ClusterHistory {
   }
 
   /**
-   * Compares the revision of the cluster and the index in its log with the known ones. A restored cluster has a lower
-   * revision at first, and begins a new log, whose index stays lower for long.
+   * Compares the cluster's revision and log index with the known values. A restored cluster starts
+   * with a lower revision and a new log, whose index stays lower for a long time.
    * @throws TableError (rejects) if the leader is needed and does not answer.
    */
   async compareProgress(): Promise<void> {
@@ -167,7 +175,7 @@ export class ClusterHistory {
     const current = await cluster.currentRevision();
     if (this.#isBumped(current)) return this.#replaced();
     if (current >= known && !this.#isBehind()) return;
-    // A member that is behind looks the same. After a request to the leader, it is no longer behind.
+    // A lagging member looks the same, but a linearizable read forces it to catch up.
     this.#checkLeader();
     const losses = this.#losses;
     const revision = await this.#leaderRevision.read();
@@ -175,7 +183,10 @@ export class ClusterHistory {
     if (revision < known || (losses === this.#losses && this.#isBehind())) this.#replaced();
   }
 
-  /** Without the index, a jump is the only sign of a restore that has compacted all witnesses. */
+  /**
+   * Without the log index, a revision jump is the only sign of a restore that compacted all
+   * checkpoints.
+   */
   #isBumped(revision: number): boolean {
     const { status, stamp } = this.#options.cluster;
     const before = this.#revision;
@@ -183,7 +194,7 @@ export class ClusterHistory {
     return !status?.raftAppliedIndex && this.#revision - before >= bumpMin;
   }
 
-  /** Returns whether the member has reported a lower index than another one before. */
+  /** Returns whether the member's log index is lower than one reported earlier. */
   #isBehind(): boolean {
     // With authentication, some versions tell the index only to root.
     const index = this.#options.cluster.status?.raftAppliedIndex ?? 0n;
@@ -191,7 +202,10 @@ export class ClusterHistory {
     return index !== 0n && index < this.#index;
   }
 
-  /** @throws TableError at once, because a request would wait for a leader until it times out. */
+  /**
+   * @throws TableError if there is no leader, because a request would wait for one until it times
+   * out.
+   */
   #checkLeader(): void {
     if (this.#options.cluster.status?.leader === '0') throw new TableError('no_leader');
   }

@@ -36,7 +36,7 @@ export interface UpstreamClusterOptions extends ClientPorts {
 /** Longer than etcd's own limit for a request, which is 7 s with the default election timeout. */
 const callTimeoutMs = 10_000;
 const statusTimeoutMs = 2_000;
-/** A member that answers other requests holds one whose token it does not know yet. */
+/** An otherwise responsive member stalls a request whose token it does not know yet. */
 const heldMs = 500;
 /** etcd checks the permissions before the revision, so that a read of this revision costs nothing. */
 const firstKey: KeyRange = { key: '\0' as KeyRange['key'], rangeEnd: emptyBytes };
@@ -50,9 +50,9 @@ export class UpstreamCluster implements Upstream {
   readonly #replaced: UpstreamClusterOptions['replaced'];
   readonly #refused: UpstreamClusterOptions['refused'];
   readonly #requests: EtcdClient;
-  /** A connection of their own, because events that are not read yet would delay the responses. */
+  /** Watches use a separate connection, because unread events would delay responses. */
   readonly #watches: EtcdClient;
-  /** A connection of its own, because requests that are held look like those to a dead member. */
+  /** A separate connection, because stalled requests make the member look dead. */
   readonly #tokenChecks: EtcdClient;
   readonly #heldTokens = new HeldTokens((token) => this.#isHeld(token));
   readonly #tls: EtcdTls | undefined;
@@ -165,7 +165,7 @@ export class UpstreamCluster implements Upstream {
     message: Uint8Array,
     user: UpstreamUser | undefined,
   ): Promise<Buffer> {
-    // etcd 3.4 refuses an invalid token also for a login, which needs no permission.
+    // etcd 3.4 rejects an invalid token even on a login, which needs no permission.
     const token =
       method.name === 'Authenticate' ? undefined : tokenOf(user, this.#tls, this.#version);
     try {
@@ -328,8 +328,9 @@ export class UpstreamCluster implements Upstream {
   }
 
   /**
-   * Called when no endpoint answers for the first cluster. One wrong address must not take the
-   * clients during an outage, so a successor needs most endpoints, or all that have served.
+   * Called when no endpoint answers for the original cluster. One wrong address must not hijack the
+   * clients during an outage, so a replacement must own a majority of the endpoints, or all that
+   * served the original.
    */
   #followSuccessor(): void {
     const others = this.#foreignIds;

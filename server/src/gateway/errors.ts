@@ -3,14 +3,14 @@ import { type ErrorCode, errorTable, TableError } from '@lockstep/client/protoco
 import { AnswerTooLargeError, NotSentError } from '../etcd/client/call-status.ts';
 import { GrpcError, grpcCodes } from '../etcd/messages/status.ts';
 
-/** etcd's sentences, and the codes of the errors with that text. */
+/** Maps etcd's error messages to error codes. */
 const codes: ReadonlyMap<string, ErrorCode> = new Map(
   Object.entries(errorTable)
     .filter(([, { text }]) => text.startsWith('etcdserver: '))
     .map(([code, { text }]) => [text, code as ErrorCode]),
 );
 
-/** Sentences of which etcd has several forms, such as "request timed out, possibly due to connection lost". */
+/** Messages with several variants, such as "request timed out, possibly due to connection lost". */
 const beginnings: readonly (readonly [string, ErrorCode])[] = [
   ['etcdserver: request timed out', 'timeout'],
   ['etcdserver: permission denied', 'permission_denied'],
@@ -18,9 +18,10 @@ const beginnings: readonly (readonly [string, ErrorCode])[] = [
   ['etcdserver: too many requests', 'too_many_requests'],
   ['etcdserver: rpc not supported for learner', 'not_leader'],
   ['etcdserver: not capable', 'cluster_too_old'],
-  // A request: `tableErrorOf` recognises large responses before.
+  // This means the request, because `tableErrorOf` has already handled oversized responses.
   ['grpc: received message larger than max', 'request_too_large'],
-  // While the leadership is transferred, and of a leader that cannot write to its disk. The request has not run.
+  // Returned during a leadership transfer, or if the leader cannot write to disk. The request has
+  // not run.
   ['raft proposal dropped', 'no_leader'],
   ['not a primary lessor', 'no_leader'],
   ['auth: revision in header is old', 'auth_revision_old'],
@@ -58,9 +59,9 @@ export function tableErrorOf(error: unknown): TableError {
 
 /** Returns the code for an error text of etcd, such as the reason of a cancelled watch. */
 export function codeOfText(message: string): ErrorCode | undefined {
-  // Some versions put the text of the call's error around it.
+  // Some versions wrap the message in gRPC's error text.
   const text = message.replace(/^rpc error: code = \w+ desc = /, '');
-  // Some calls of administrators return the errors of etcd's authentication as they are, such as "auth: permission denied".
+  // Some admin calls return etcd's raw auth errors, such as "auth: permission denied".
   const named = codes.get(text.replace(/^auth: /, 'etcdserver: '));
   return named ?? beginnings.find(([beginning]) => text.startsWith(beginning))?.[1];
 }

@@ -1,6 +1,6 @@
 /**
- * Finds the limits of an etcd, which no call reports. The requests have empty keys, so etcd refuses
- * each of them before it asks for a right or uses its log.
+ * Probes etcd's request limits, which no API reports. The probes have empty keys, so etcd rejects
+ * them before it checks permissions or writes to its log.
  */
 import { limits, TableError } from '@lockstep/client/protocol';
 import { KV } from '../etcd/gen/rpc_pb.ts';
@@ -9,13 +9,13 @@ import type { EtcdUser } from './calls.ts';
 
 /** etcd receives messages that exceed its `--max-request-bytes` by this much. */
 const messageSlackBytes = 512 * 1024;
-/** The transaction around that of a user has two conditions, and the branch has the receipt. */
+/** The transaction that wraps the user's adds two conditions, and the branch adds the receipt. */
 const receiptOperations = 3;
 /** etcd counts the whole encoded request, which also has the receipt and the user. */
 const receiptBytes = 1024;
 const encodingBytesPerOperation = 48;
 
-/** Returns what a numbered write may have. @param own the limits of the gateway. */
+/** Returns the limits for an exactly-once write. @param own the gateway's own limits. */
 export async function findLimits(etcd: EtcdUser, own: RequestLimits): Promise<RequestLimits> {
   const operations = await operationsMax(
     etcd,

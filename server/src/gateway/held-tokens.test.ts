@@ -4,7 +4,7 @@ import { HeldTokens } from './held-tokens.ts';
 
 const tokenAt = (index: number): string => `${'abcdefghijklmnop'}.${index}`;
 
-test('a token that is newer than the log of the cluster is checked once, and then refused at once', async () => {
+test("a token that is newer than the cluster's log is checked once, and then refused immediately", async () => {
   const checked: string[] = [];
   let reached = 500;
   const tokens = new HeldTokens(async (token) => {

@@ -1,11 +1,12 @@
 import { TableError } from '@lockstep/client/protocol';
 
-/** A simple token of etcd: random letters, and the index in the log at which it was made. */
+/** An etcd simple token: random letters, then the log index at which it was issued. */
 const simpleToken = /^[A-Za-z]{16}\.(\d+)$/;
 
 /**
- * Refuses simple tokens that are newer than the log of the cluster. etcd holds their requests until its log has reached them,
- * because a member may be a little behind. After the restore of a backup, that can take for ever.
+ * Rejects simple tokens that are newer than the cluster's log. etcd stalls such requests until its
+ * log catches up, in case the member is lagging. After a restore from backup, that can take
+ * forever.
  */
 export class HeldTokens {
   readonly #isHeld: (token: string) => Promise<boolean>;
@@ -13,7 +14,10 @@ export class HeldTokens {
   #reached = 0;
   readonly #checks = new Map<string, Promise<void>>();
 
-  /** @param isHeld sends a request with the token, and resolves with whether the cluster holds it. */
+  /**
+   * @param isStalled sends a request with the token, and resolves with whether the cluster stalls
+   * it.
+   */
   constructor(isHeld: (token: string) => Promise<boolean>) {
     this.#isHeld = isHeld;
   }

@@ -62,7 +62,7 @@ function writeCompare(writer: ProtoWriter, compare: Compare): void {
   writer.number(1, operators.indexOf(operator));
   writer.number(2, compareTargets.indexOf(target));
   writer.bytes(3, key);
-  // etcd ignores a condition whose operand is missing, also if it is zero or empty.
+  // etcd ignores a condition without an operand, so write it even if it is zero or empty.
   if (target === 'value') writer.bytesOperand(7, operand);
   else if (target === 'lease') writer.bigOperand(8, BigInt(operand));
   else writer.operand(4 + compareTargets.indexOf(target), operand);

@@ -90,7 +90,9 @@ export class MemberConnections {
     }
   }
 
-  /** @throws Error (rejects) unless this very member answers. A learner may not tell its id. */
+  /**
+   * @throws Error (rejects) unless the expected member answers. A learner may not report its id.
+   */
   async #statusAt(
     url: string,
     memberId: MemberId,

@@ -1,7 +1,7 @@
 import { TableError } from '@lockstep/client/protocol';
 import type { UpstreamUser } from '../service/caller.ts';
 
-/** The login of other requests with the same password may be outdated too. */
+/** A login shared with other requests that use the same password may be stale too. */
 const loginsMax = 2;
 
 /**
@@ -30,12 +30,15 @@ async function runWithPassword<Answer>(
   }
 }
 
-/** Returns the user with only the present token. */
+/** Returns the user with only the current token. */
 export function withoutPassword({ name, token }: UpstreamUser): UpstreamUser {
   return { name, token };
 }
 
-/** Returns false if the password is wrong by now. @throws TableError (rejects) if the login may succeed later. */
+/**
+ * Returns false if the password is no longer valid. @throws TableError (rejects) if the login may
+ * succeed later.
+ */
 async function logsInAgain(user: UpstreamUser): Promise<boolean> {
   try {
     await user.logInAgain?.();

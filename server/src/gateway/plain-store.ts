@@ -42,7 +42,7 @@ const scanPairsMin = 16;
 /** Limit of the estimated replies in a batch of reads. */
 const batchBytesMax = 1024 * 1024;
 
-/** The page size of scans, by the size of the pairs in earlier pages. */
+/** Adapts the scan page size to the size of the pairs in earlier pages. */
 export class PageSize {
   #pairBytes = 1_000;
 
@@ -55,7 +55,7 @@ export class PageSize {
   }
 }
 
-/** An etcd cluster as one user may use it. Writes are not protected against repetition. */
+/** One user's view of an etcd cluster. Retried writes are not deduplicated. */
 export class PlainStore implements Pick<Store, 'run'>, EtcdUser {
   readonly counts: SentCounts;
   readonly page: PageSize;

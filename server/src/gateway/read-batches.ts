@@ -21,8 +21,8 @@ interface Waiting {
 }
 
 /**
- * Sends the reads of one turn of the event loop in one transaction. For small replies, a request costs etcd and the
- * gateway far more than an operation in a transaction.
+ * Batches the reads from one event loop iteration into one transaction. For small replies, a
+ * request costs etcd and the gateway far more than an operation in a transaction.
  */
 export class ReadBatches {
   readonly #options: ReadBatchesOptions;

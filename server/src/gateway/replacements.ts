@@ -6,7 +6,7 @@ import type { UpstreamUser } from '../service/caller.ts';
 import type { UpstreamCalls } from './calls.ts';
 import { receiptPrefix } from './once/user-keys.ts';
 
-/** What a gateway remembers when it begins anew, because its cluster was replaced. */
+/** The state that a gateway carries over when it restarts because its cluster was replaced. */
 export interface Past {
   /** How often the cluster was restored or emptied and kept its id. */
   readonly replacements: number;
@@ -27,12 +27,13 @@ export interface ShownIds {
 /** The value is the number of replacements, in digits. The key is missing before the first one. */
 const countKey = arrayOf(`${receiptPrefix}replacements` as ByteString);
 
-/** So many other ids are told to clients. */
+/** How many former ids are reported to clients. */
 const othersMax = 3;
 
 /**
- * Counts how often an etcd cluster was replaced. A cluster that is restored at the same addresses keeps its id, so the
- * gateways show their clients another id after each replacement. They share the count in a key of the cluster.
+ * Counts how often an etcd cluster was replaced. A cluster restored at the same addresses keeps its
+ * id, so gateways advertise a new id to their clients after each replacement. They share the count
+ * through a key in the cluster.
  */
 export class Replacements {
   readonly #past: Past;
@@ -49,12 +50,12 @@ export class Replacements {
     this.#isCertain = past.replacements > 0;
   }
 
-  /** The cluster has another history than before, but the same id. */
+  /** Call when the cluster has a different history but the same id. */
   noticed(): void {
     this.#end({ ...this.#past, replacements: this.#count + 1 });
   }
 
-  /** Another cluster has taken the place of this one. */
+  /** Call when a different cluster has replaced this one. */
   byOther(clusterId: ClusterId): void {
     const before = shownId(clusterId, this.#count);
     this.#end({ replacements: 0, clusterIds: [before, ...this.#past.clusterIds] });

@@ -34,11 +34,11 @@ import type { EtcdRights } from './rights/etcd-rights.ts';
 import { readStanding } from './standing.ts';
 import type { UpstreamWatchStream } from './watch/gateway-stream.ts';
 
-/** The upstream cluster as one user may use it. All promises reject only with a TableError. */
+/** One user's view of the upstream cluster. Promises reject only with a TableError. */
 export interface UserStore extends Pick<Store, 'run' | 'snapshot' | 'confirmLeadership'> {
   /** Undefined if the cluster consists of Lockstep members, which check all rights. */
   readonly rights?: EtcdRights | undefined;
-  /** Returns the limits of the cluster, as far as they are within those of the gateway. */
+  /** Returns the cluster's limits, capped at the gateway's own. */
   limitsWithin(own: RequestLimits): Promise<RequestLimits>;
   /** See {@link Forward}. */
   forward<Name extends UnaryMethodName>(
@@ -108,7 +108,7 @@ export class GatewayService extends Service {
   }
 }
 
-/** Runs each request by the rule of its method. */
+/** Runs each request according to its method's access rule. */
 class CheckedStore implements CallerStore {
   readonly #store: UserStore;
   readonly #limits: RequestLimits;

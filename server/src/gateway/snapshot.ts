@@ -30,7 +30,10 @@ export class UpstreamSnapshot implements SnapshotStream {
     this.#held = first.blob;
   }
 
-  /** @param latest the stamp if the responses have no header, as those of etcd. @throws GrpcError (rejects) */
+  /**
+   * @param latest the stamp to use if the responses have no header, as with etcd. @throws GrpcError
+   * (rejects)
+   */
   static async begin(call: SnapshotCall, latest: Stamp): Promise<UpstreamSnapshot> {
     const answers = call.answers();
     call.send({});

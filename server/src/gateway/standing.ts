@@ -4,9 +4,12 @@ import { scanAll } from '../service/scan-all.ts';
 import type { CallerStore } from '../service/service.ts';
 import type { Stamped, TxnOperation } from '../store.ts';
 
-/** Reads the entry and the two newest older keys of each queue. Reads a whole queue only if these keys are no entries. */
+/**
+ * Reads the entry and the two keys just ahead of it in each queue. Scans a whole queue only if
+ * those keys are not queue entries.
+ */
 export async function readStanding(store: CallerStore, place: Place): Promise<Stamped<Standing>> {
-  // 0 would be no bound.
+  // 0 would mean unbounded.
   const maxCreateRevision = Math.max(1, place.createRevision - 1);
   const newest = {
     limit: 2,

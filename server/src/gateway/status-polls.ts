@@ -3,7 +3,7 @@ import { SystemClock } from '../io/system-clock.ts';
 import type { Cancel, Clock } from '../ports.ts';
 import type { UpstreamCluster } from './cluster.ts';
 
-/** The interval of the requests for the status, which clients receive with heartbeats. */
+/** How often to poll the status, which clients receive in heartbeats. */
 const statusMs = 1_000;
 /** While no member answers, the reason is reported at this interval. */
 const reminderMs = 60_000;

@@ -75,15 +75,15 @@ interface Shared extends Gateway, Pick<SharedRights, 'checkedLeases' | 'leaseChe
   alarms: readonly Alarm[];
 }
 
-/** Waits between two looks at a revision that the cluster does not have yet. */
+/** The polling interval while waiting for the cluster to reach a revision. */
 const revisionPauseMs = 50;
 const revisionWaitMsMax = 5_000;
 
-/** A store over an existing etcd cluster, as one user may use it. */
+/** One user's view of an existing etcd cluster, as a store. */
 export class UpstreamStore implements GatewayStore, UserStore {
   readonly #shared: Shared;
   readonly #user: UpstreamUser | undefined;
-  /** Numbered writes never reach it if the members are Lockstep members. */
+  /** Exactly-once writes never reach this store if the upstream cluster is Lockstep. */
   readonly #etcd: PlainStore | OnceStore;
   readonly #plain: PlainStore;
   readonly rights: EtcdRights | undefined;
@@ -102,7 +102,7 @@ export class UpstreamStore implements GatewayStore, UserStore {
             plain,
             shared.clients,
             writerOf(cluster, user),
-            // A write shows the history of the cluster, also if nothing is watched.
+            // Writes let us track the cluster's history even if nothing is watched.
             (receipt) => shared.history?.received(receipt, user),
           )
         : plain;
@@ -136,7 +136,10 @@ export class UpstreamStore implements GatewayStore, UserStore {
     return store;
   }
 
-  /** Native numbers of writes and receipts would not protect against each other, so members run all numbered writes. */
+  /**
+   * A member's own deduplication and the gateway's receipts are unaware of each other, so members
+   * run all exactly-once writes.
+   */
   forward<Name extends UnaryMethodName>(
     name: Name,
     params: ParamsOf<Name>,
@@ -156,7 +159,7 @@ export class UpstreamStore implements GatewayStore, UserStore {
     return own === undefined ? this.#etcd.run(name, request, options) : own(request, options);
   }
 
-  /** Methods that a gateway does not only forward. */
+  /** Methods for which a gateway does more than forward the request. */
   readonly #methods: Partial<StoreHandlers> = {
     'kv.range': (request, options) => this.#read('kv.range', request, options),
     'kv.scan': (request, options) => this.#read('kv.scan', request, options),
@@ -257,14 +260,15 @@ export class UpstreamStore implements GatewayStore, UserStore {
     }
   }
 
-  /** Any linearizable read confirms the leader, also one that the permissions refuse. */
+  /** Any linearizable read confirms the leader, even if permission is denied. */
   confirmLeadership(): Promise<Stamp> {
     return this.#shared.cluster.confirmLeader(this.#user);
   }
 
   /**
-   * The member list of etcd has no revision, which clients compare with those that they have seen: a lower one means that
-   * the store was replaced. The gateway notices that itself, and then tells all clients once.
+   * etcd's member list has no revision, and clients take a revision lower than one they have seen
+   * to mean that the store was replaced. The gateway detects replacements itself, and then tells
+   * all clients once.
    */
   async #currentMembers(): Promise<Stamped<MemberChanged>> {
     await this.#shared.history?.confirm(this.#user);

@@ -137,9 +137,10 @@ function simpleClaimsOf(
 const anonymousToken = 'anonymous';
 
 /**
- * Returns the token for the requests of a user. With a client certificate, a request without a token would have the
- * permissions of the gateway's own user.
- * @param version that of etcd. 3.4 refuses an invalid token also while authentication is disabled.
+ * Returns the token for a user's requests. With a client certificate, a request without a token
+ * would have the permissions of the gateway's own user.
+ * @param version the etcd version. 3.4 rejects an invalid token even while authentication is
+ * disabled.
  */
 export function tokenOf(
   user: UpstreamUser | undefined,

@@ -1,4 +1,7 @@
-/** Reads a file that is part of the single executable; undefined if this process is not one, or it lacks the file. */
+/**
+ * Reads a file embedded in the single executable. Returns undefined if the file is missing or this
+ * is not a single executable.
+ */
 export function embeddedFile(name: string): Buffer | undefined {
   const sea = process.getBuiltinModule?.('node:sea');
   if (!sea?.isSea()) return undefined;

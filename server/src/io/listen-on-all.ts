@@ -51,7 +51,7 @@ function listen(server: Server, host: string, port: number): Promise<void> {
 
 /** Returns a listener that passes its connections to `server`. */
 export function forwardingTo(server: Server): Server {
-  // Node's types of servers lack `allowHalfOpen`.
+  // Node's `Server` type lacks `allowHalfOpen`.
   const { allowHalfOpen, maxConnections } = server as Server & { allowHalfOpen: boolean };
   const other = createServer({ allowHalfOpen, noDelay: true }, (socket) => {
     server.emit('connection', socket);

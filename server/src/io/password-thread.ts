@@ -19,7 +19,7 @@ interface Waiting {
   readonly reject: (error: Error) => void;
 }
 
-/** The default of etcd. */
+/** etcd's default. */
 const cost = 10;
 
 /** The worker is plain JavaScript in a string, because it does not inherit the loaders that run TypeScript. */

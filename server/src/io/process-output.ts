@@ -1,7 +1,7 @@
 import { constants, fstatSync, openSync, write, writeSync } from 'node:fs';
 import { isatty } from 'node:tty';
 
-/** More text than this does not wait for the reader. */
+/** The most output that is buffered for a slow reader. Anything beyond it is dropped. */
 const waitingBytesMax = 1024 * 1024;
 const retryMs = 100;
 /** How long the process waits for the reader when it exits. */
@@ -67,7 +67,7 @@ export class ProcessOutput {
     return bytes;
   }
 
-  /** Uses a thread, because a write to a file on a slow disk takes long. */
+  /** Uses the thread pool, because writing to a file on a slow disk can take a long time. */
   #writeBytes(bytes: Buffer): void {
     write(this.#fd(), bytes, (error, written) => {
       if (error?.code === 'EAGAIN') {
@@ -131,10 +131,10 @@ export const standardError = new ProcessOutput(2);
 
 /** A blocked write would also block the exit of the process. Returns a descriptor that reports EAGAIN instead. */
 function openWithoutBlocking(fd: 1 | 2): number {
-  // Only Linux opens the file anew. macOS duplicates the descriptor, and Windows has no such path.
+  // Only Linux reopens the file. macOS duplicates the descriptor, and Windows has no such path.
   if (process.platform === 'linux' && (isatty(fd) || fstatSync(fd).isFIFO())) {
     try {
-      // Child processes share the descriptor `fd`, and Node lets it block again when it starts them.
+      // Child processes share `fd`, and Node switches it back to blocking mode when it spawns them.
       return openSync(`/dev/fd/${fd}`, constants.O_WRONLY | constants.O_NONBLOCK);
     } catch {
       // It belongs to another user, or nothing reads the pipe any more.

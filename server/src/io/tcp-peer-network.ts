@@ -8,7 +8,7 @@ import { clientRefusal } from './tls/handshake-failure.ts';
 import type { TlsIdentity } from './tls/tls-identity.ts';
 
 export interface TcpPeerNetworkOptions {
-  /** Maximum number of incoming connections. Further ones are closed at once. Default 128. */
+  /** Maximum number of incoming connections. Any more are closed immediately. Default 128. */
   readonly incomingMax?: number;
   /** Timeout for connecting, and for the first frame of an incoming connection. Default 5,000. */
   readonly silenceMsMax?: number;
@@ -124,8 +124,8 @@ export class TcpPeerNetwork implements PeerNetwork {
       generation = identity.generation;
       server.setSecureContext(identity.context);
     };
-    // Runs before Node's listener, which begins the handshake. A certificate that is found only now is used for the next
-    // connection. This handshake may fail with the old one, but members connect again.
+    // Runs before Node's listener starts the handshake. A newly found certificate takes effect on
+    // the next connection. This handshake may fail with the old one, but members reconnect.
     server.prependListener('connection', () => {
       renew();
       identity.refresh().then(renew, identityFailed);

@@ -23,12 +23,12 @@ interface Command {
 }
 
 /**
- * Applies committed entries in order. A long command, for example the deletion of many keys, does one step in each turn of
- * the event loop; reads in between return the state before it.
+ * Applies committed entries in order. A long command, such as deleting many keys, runs one step per
+ * event loop iteration, and reads in between see the state before it.
  *
- * A linearizable read must include everything that any member has shown to a client. The read index of a leader excludes
- * the long command that the leader is applying. So a follower that is faster must not show the result yet: it waits for
- * a read index that includes the command.
+ * A linearizable read must include everything that any member has shown to a client. The leader's
+ * read index excludes a long command that it is still applying, so a faster follower must withhold
+ * the result until it gets a read index that includes the command.
  */
 export class ApplyLoop {
   readonly #events: ApplyEvents;
@@ -47,12 +47,12 @@ export class ApplyLoop {
     return this.#command === undefined;
   }
 
-  /** True if the next turn can continue a command. */
+  /** True if a paused command can continue in the next iteration. */
   get isPaused(): boolean {
     return this.#command !== undefined && !this.isHeldBack;
   }
 
-  /** True if a complete command waits for a read index of the leader. */
+  /** True if a finished command is waiting for a read index from the leader. */
   get isHeldBack(): boolean {
     return this.#command?.result !== undefined;
   }
@@ -64,7 +64,7 @@ export class ApplyLoop {
     return this.#events.machine().clusterVersion >= stepsSince ? command.entry.index : 0;
   }
 
-  /** Calls back at once, or between two entries. */
+  /** Calls back as soon as no command is partially applied, which may be immediately. */
   whenWhole(done: (error: ErrorCode | undefined) => void): void {
     if (this.isWhole) done(undefined);
     else this.#whenWhole.push(done);

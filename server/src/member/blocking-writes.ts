@@ -1,15 +1,17 @@
 import type { Message } from '../core/raft/message.ts';
 
-/** A write of this length delays other requests by less than a thread of the pool takes to start and to report. */
+/**
+ * A write this short delays other requests less than a round trip through the thread pool would.
+ */
 const shortMs = 0.5;
 /** Most writes to a network disk are shorter. */
 const longMs = 5;
-/** Without a read for so many ticks, it is unlikely that one arrives during a write. */
+/** After this many ticks without a read, one is unlikely to arrive during a write. */
 const quietTicks = 2;
 
 /**
- * Decides for how long the only waiting write may block the event loop. That saves its caller two switches between threads
- * and a turn, but reads that arrive meanwhile have to wait.
+ * Decides how long a lone pending write may block the event loop. Blocking saves two thread
+ * switches and a loop iteration, but delays any reads that arrive meanwhile.
  */
 export class BlockingWrites {
   #ticksWithoutRead = quietTicks;
@@ -20,7 +22,7 @@ export class BlockingWrites {
     this.#ticksWithoutRead = 0;
   }
 
-  /** Notices reads at other members, which wait for a response of this one. */
+  /** Detects reads on other members that need a response from this one. */
   received(message: Message): void {
     if (message.type === 'readIndexRequest') this.read();
     if (message.type !== 'heartbeat' || message.round === this.#readRound) return;

@@ -51,7 +51,7 @@ export interface Recovered {
   readonly raft: RaftRecovery;
   /** Size of the snapshot from which the state was restored. */
   readonly snapshotBytes: number;
-  /** Sentences about damaged files that were skipped or truncated. */
+  /** Warnings about corrupt files that were skipped or truncated. */
   readonly warnings: readonly string[];
 }
 
@@ -105,7 +105,7 @@ export function isUntouched({ raft }: Recovered): boolean {
   return hardState.term <= genesisTerm && snapshot.index === genesisIndex && entries.length === 0;
 }
 
-/** Returns the member table with the changes in the log, which is not applied yet. */
+/** Returns the member table, including changes in the log that have not been applied yet. */
 export function latestMembers({ machine, raft }: Recovered): readonly MemberRecord[] {
   const latest = new Machine(machine.members.list(), machine.build);
   for (const { kind, payload } of raft.entries) {

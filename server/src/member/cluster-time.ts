@@ -1,15 +1,15 @@
 import type { Clock } from '../ports.ts';
 
 /**
- * Each second has this many terms, of which an election takes one at random. With correct clocks, a
- * term is never used twice, even after disks were set back. With wrong clocks, two elections share
- * a term with a chance of at most 1 in this number.
+ * Each second maps to this many terms, and an election picks one at random. With correct clocks, a
+ * term is never reused, even after a disk rollback. With wrong clocks, the chance that two
+ * elections share a term is at most 1 in this number.
  */
 export const termStepMax = 2 ** 16;
 const termsStartMs = Date.UTC(2026, 0);
 /** Keeps terms below the limit of `message-check.ts`, whatever a clock says. */
 const termSecondsMax = 2 ** 31;
-/** Clocks that are closer count as equal. */
+/** Clock skew up to this amount is ignored. */
 const toleranceMs = 10_000;
 
 export function termAt(wallMs: number): number {
@@ -23,14 +23,17 @@ export interface TimeHost {
   clockDiffers(memberId: string, aheadMs: number): void;
 }
 
-/** The time that a majority of the members has reached, so that one wrong clock does not date writes. */
+/**
+ * The time that a majority of members has reached, so that one wrong clock cannot skew write
+ * timestamps.
+ */
 export class ClusterTime {
   readonly #clock: Clock;
   readonly #host: TimeHost;
   /** For each other member: its wall clock minus the monotonic clock of this one. */
   readonly #offsetsMs = new Map<string, number>();
   readonly #reported = new Set<string>();
-  /** The same for the time of the cluster. */
+  /** The cluster time minus this member's monotonic clock. */
   #shiftMs = 0;
 
   constructor(clock: Clock, host: TimeHost) {
@@ -43,7 +46,9 @@ export class ClusterTime {
     this.tick();
   }
 
-  /** Does not follow a step of the own clock before the next tick has compared it. */
+  /**
+   * Ignores a jump in the local clock until the next tick has compared it with the peers' clocks.
+   */
   nowMs(): number {
     return this.#offsetsMs.size === 0
       ? this.#clock.wallMs()
@@ -69,7 +74,7 @@ export class ClusterTime {
     }
   }
 
-  /** Returns by how much the clocks of other members are ahead of the own one, if they differ. */
+  /** Returns how far ahead of the local clock each skewed peer's clock is. */
   #differing(): Map<string, number> {
     const own = this.#clock.wallMs() - this.#clock.monotonicMs();
     const all = [...this.#offsetsMs].map(([id, offsetMs]) => [id, offsetMs - own] as const);
@@ -84,7 +89,7 @@ export class ClusterTime {
     return wrongDates === undefined ? problems : [...problems, wrongDates];
   }
 
-  /** Returns a sentence if new writes get a time that the clocks have not reached. */
+  /** Returns a warning if new writes would get a timestamp in the future. */
   wrongDates(): string | undefined {
     const aheadMs = 1000 * this.#host.storedSeconds() - this.nowMs();
     if (aheadMs <= 6 * toleranceMs) return undefined;

@@ -3,9 +3,9 @@ import type { Wal } from '../storage/wal/wal.ts';
 
 export interface ErasureEvents {
   saveSnapshot(): void;
-  /** Returns at least the size of a snapshot. */
+  /** Returns an upper bound on the size of a snapshot. */
   stateBytes(): number;
-  /** Called once if the work waits for this much more free space. */
+  /** Called once if the erasure must wait for `bytes` more free space. */
   postponed(bytes: number): void;
   /** Called when the next step is possible. */
   changed(): void;
@@ -13,15 +13,16 @@ export interface ErasureEvents {
 }
 
 /**
- * Deletes the files that may hold erased values: the log continues in a new segment, a snapshot covers the older segments, then
- * these and the older snapshots go. Each step follows from the files, so the work continues after a crash.
+ * Deletes the files that may hold erased values. It starts a new WAL segment, takes a snapshot that
+ * covers the older segments, then deletes those and the older snapshots. Each step is derived from
+ * the files on disk, so the work resumes after a crash.
  */
 export class DiskErasure {
   readonly #wal: Wal;
   readonly #files: SnapshotFiles;
   readonly #events: ErasureEvents;
   #isRemoving = false;
-  /** The latest erasures for which the disk had room, and had none. */
+  /** Log indexes of the last erasure started, and the last one postponed for lack of disk space. */
   #begunIndex = 0;
   #postponedIndex = 0;
 

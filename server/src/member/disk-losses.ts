@@ -1,9 +1,9 @@
 import type { LostEntries } from '../core/raft/ready.ts';
 
-/** `status` mentions a loss for this time. */
+/** How long `status` keeps reporting a loss. */
 const shownMs = 24 * 60 * 60 * 1000;
 
-/** Remembers the members whose disks have lost entries that were confirmed to this leader. */
+/** Tracks members whose disks lost entries that they had acknowledged to this leader. */
 export class DiskLosses {
   /** Number of losses since the start of this process. */
   count = 0;
@@ -14,7 +14,7 @@ export class DiskLosses {
     this.#latest.set(lost.member, { lost, atMs });
   }
 
-  /** Returns a sentence for each member with a recent loss. */
+  /** Returns a message for each member with a recent loss. */
   problems(nowMs: number, nameOf: (memberId: string) => string): string[] {
     const recent = [...this.#latest.values()].filter(({ atMs }) => nowMs - atMs < shownMs);
     return recent.map(({ lost }) => lossSentence(lost, nameOf(lost.member)));

@@ -13,7 +13,7 @@ const slowAgainTicks = 100;
 /** Limit of remembered refusals. A refusal is reported once, not at each attempt to connect. */
 const refusalsMax = 256;
 
-/** Reports the important events of a member as sentences. Single requests are not reported. */
+/** Reports a member's important events as log messages. Individual requests are not reported. */
 export class EventReports {
   readonly #emit: (event: MemberEvent) => void;
   readonly #members: () => MemberTable;
@@ -35,7 +35,7 @@ export class EventReports {
     return record?.name || record?.peerAddress || memberId;
   }
 
-  /** Stops reporting: later events only result from the stop of this member. */
+  /** Stops reporting, since any later events are just side effects of the shutdown. */
   close(): void {
     this.#closed = true;
   }
@@ -150,7 +150,8 @@ export class EventReports {
 
   /** Also called when a snapshot raises the cluster version. */
   clusterVersionRaised(version: number, before: number): void {
-    // Every log begins at version 1, so this step is no upgrade: a new cluster takes it, and so does a replay of the log.
+    // Every log starts at version 1, so this is not an upgrade: it happens in every new cluster and
+    // on log replay.
     const how = before === 1 ? 'is' : `was raised from ${before} to`;
     const sentence = `the cluster version ${how} ${version}`;
     this.#report('cluster_version_raised', sentence, { version, before });

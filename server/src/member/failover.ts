@@ -15,9 +15,9 @@ export interface FailoverHost {
 }
 
 /**
- * Starts an election as soon as the process of the leader has ended. A closed connection alone
- * proves nothing, since proxies and firewalls reset them: the leader must also refuse a new one.
- * A frozen leader or a cut network closes nothing, and costs one election timeout.
+ * Starts an election as soon as the leader's process exits. A closed connection alone proves
+ * nothing, since proxies and firewalls reset them, so the leader must also refuse a new one. A
+ * frozen leader or a network partition closes nothing, and costs one election timeout.
  */
 export class Failover {
   readonly #host: FailoverHost;
@@ -43,7 +43,7 @@ export class Failover {
     if (running && memberId === raft.leader && links.isGone(memberId)) this.#takeTurns();
   }
 
-  /** Call it before the tick of Raft. */
+  /** Must be called before Raft's tick. */
   tick(): void {
     if (this.#host.raft.isLeaderOverdue) this.#takeTurns();
   }

@@ -6,7 +6,7 @@ import type { MemberOptions } from './options.ts';
 import type { Stage } from './peers/frame.ts';
 import type { Links } from './peers/links.ts';
 
-/** The member, which creates its parts after this one. */
+/** The member. Its other components are created after this one. */
 interface Host {
   readonly options: MemberOptions;
   readonly raft: Raft;
@@ -47,9 +47,9 @@ export class Leadership {
 
   get stage(): Stage {
     const { joined, machine, raft } = this.#host;
-    // Only a restore gives a cluster version above the lowest to a member that has not joined.
+    // A member that hasn't joined can only be above the lowest cluster version if it was restored.
     const isRestored = machine.clusterVersion > machine.build.versions.lowest;
-    // A member that was added has its place already, and begins without a snapshot.
+    // An added member already belongs to the cluster, and starts without a snapshot.
     if (!joined && raft.lastIndex > 0) return isRestored ? 'restored' : 'empty';
     if (raft.leader !== noMember) return 'led';
     return this.#last === noMember ? 'starting' : 'leaderless';
@@ -65,7 +65,7 @@ export class Leadership {
     this.#reports.noLeader(seconds, leaderlessReasons(this.#host, this.stage));
   }
 
-  /** Called once per turn of the member. */
+  /** Called once per iteration of the member's loop. */
   update({ id, role, leader, term }: View): void {
     const leads = role === 'leader';
     if (leads === this.#led && leader === this.#known) return;

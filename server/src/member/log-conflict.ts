@@ -24,8 +24,8 @@ export interface ConflictHost {
 }
 
 /**
- * Stops this member when its log and that of the leader show that a disk was set back to an earlier
- * state. The member may have the only copy of some writes, so a person must decide about them.
+ * Stops this member if its log and the leader's show that a disk was rolled back. The member may
+ * hold the only copy of some writes, so an operator must decide what to do with them.
  */
 export class LogConflict {
   readonly #host: ConflictHost;

@@ -45,29 +45,30 @@ import { Reads } from './reads.ts';
 import { RevisionWaits } from './revision-waits.ts';
 import { type SavePoint, Snapshots, type SnapshotsEvents } from './snapshots/snapshots.ts';
 
-/** A turn returns to the event loop after this time. */
+/** An iteration yields to the event loop after this long. */
 const turnMsMax = 8;
 /**
- * With this many unsent proposals, a turn starts at once: if fifty proposals arrive in one socket read, the
- * first are written to disk while the rest is parsed.
+ * This many unsent proposals trigger an immediate iteration. If fifty arrive in one socket read,
+ * the first are written to disk while the rest are parsed.
  */
 const proposalsForTurn = 16;
 
 /**
- * One member: the loop that connects the Raft core with disk, clock and network. Start reading here.
+ * One member: the loop that connects the Raft core to the disk, clock and network. Start reading
+ * here.
  *
- * Each event (a tick, a peer's message, a proposal, a finished write) is stored by the method that receives it,
- * which then schedules a turn. A turn passes all events to the core and carries out its output: write, send,
- * apply, answer.
+ * Each event (a tick, a peer's message, a proposal, a finished write) is stored by the method that
+ * receives it, which then schedules an iteration of the loop. An iteration passes all events to the
+ * core and carries out its output: write, send, apply, answer.
  *
- *   propose/read ─┐                        ┌─▶ wal.append ──▶ persisted ─▶ (next turn)
- *   messages ─────┼─▶ turn ─▶ raft ─▶ ready ┼─▶ links.post
- *   persisted ────┤                        └─▶ apply loop ─▶ hub.publish, caller's answer
- *   tick (last) ──┘
+ *     propose/read ─┐                         ┌─▶ wal.append ──▶ persisted ─▶ (next iteration)
+ *     messages ─────┼─▶ loop ─▶ raft ─▶ ready ┼─▶ links.post
+ *     persisted ────┤                         └─▶ apply loop ─▶ hub.publish, caller's answer\n    tick (last) ──┘
  *
- * Rules: messages are processed before a tick, so that a process that was paused sees its leader's heartbeats
- * before its election timeout; missed ticks are dropped, not replayed; no turn blocks the event loop for long; an
- * exception stops the member, because its state can no longer be trusted.
+ * Rules: messages are processed before a tick, so that a paused process sees its leader's
+ * heartbeats before its election timeout; missed ticks are dropped, not replayed; no iteration
+ * blocks the event loop for long; an exception stops the member, because its state can no longer be
+ * trusted.
  */
 export class Member {
   readonly options: MemberOptions;
@@ -173,7 +174,8 @@ export class Member {
     const { build } = recovered.machine;
     const logBytesAt = recovered.wal.appendedBytes - this.raft.logBytes;
     const last = { bytes: lastBytes, logBytesAt, recoveredIndex: this.raft.lastIndex };
-    // A start reads the whole log after the snapshot, and small entries take several times their size in memory.
+    // Startup reads the whole log after the snapshot, and small entries take several times their
+    // size in memory.
     const logBytesMin = options.snapshotBytesMin;
     const logBytesMax = Math.max(logBytesMin, options.quotaBytes / 4);
     const saving = { files, logBytesMin, logBytesMax, last, build };
@@ -245,7 +247,7 @@ export class Member {
       this.#tickDue = true;
       this.wakeUp();
     });
-    // A sole voter campaigns at once: no other member can be the leader.
+    // A sole voter campaigns immediately, since no other member can be the leader.
     if (this.raft.membership.voters.length === 1 && this.#joining.joined)
       this.raft.campaign(this.termMin());
     this.wakeUp();
@@ -299,7 +301,7 @@ export class Member {
     this.wakeUp();
   }
 
-  /** Returns a sentence for each current problem. */
+  /** Returns a message for each current problem. */
   problems(): string[] {
     const nameOf = (id: string): string => this.#machine.members.get(id)?.name || id;
     const problems = [
@@ -330,12 +332,12 @@ export class Member {
     return termAt(this.time.nowMs());
   }
 
-  /** Calls back in a later turn of the event loop, so that long reads do not block other requests. */
+  /** Calls back in a later event loop iteration, so that long reads do not block other requests. */
   pause(done: () => void): void {
     this.#paused.add(done);
   }
 
-  /** Schedules a turn. Call it when there is new work, for example memory to free. */
+  /** Schedules an iteration. Call it when there is new work, such as memory to free. */
   wakeUp(): void {
     if (this.#state === 'running') this.#turns.soon();
   }
@@ -369,7 +371,8 @@ export class Member {
   #offer(): void {
     const { raft } = this;
     const diskKeepsUp = this.wal.queuedBytes() < this.options.raft.uncommittedBytesMax;
-    // The leader's link to this member may be open before the link back, which would drop what is sent on it.
+    // The link from the leader may open before the link to it, and anything sent until then would
+    // be dropped.
     const reachesLeader = raft.role === 'leader' || this.links.isUp(raft.leader);
     if (this.proposals.hasUnsent && reachesLeader && diskKeepsUp) {
       this.proposals.offer(raft.term, (payloads, batch) => raft.propose(payloads, batch));
@@ -412,7 +415,7 @@ export class Member {
     this.#offer();
   }
 
-  /** Carries out the output of Raft until the time of the turn is used up. Returns false if output remains. */
+  /** Processes Raft's output until the iteration's time is up. Returns false if output remains. */
   #carryOut(): boolean {
     const until = this.#clock.monotonicMs() + turnMsMax;
     this.#apply();
@@ -449,7 +452,7 @@ export class Member {
 
   #write(write: WriteBatch): void {
     const isAlone = write.entries.length <= 1 && this.proposals.count <= 1;
-    // The other members write at the same time.
+    // Flush first, so that the other members write in parallel.
     if (isAlone) this.links.flush();
     const leadsOthers = this.raft.role === 'leader' && this.raft.membership.voters.length > 1;
     this.#writes.write(write, isAlone ? this.blockingWrites.msMax(leadsOthers) : 0);
@@ -741,20 +744,20 @@ function tooFarBehind(raft: Raft, change: MembershipChange): string | undefined 
   return undefined;
 }
 
-/** Schedules the turns of a member. Turns never run nested. */
+/** Schedules the iterations of a member's loop. Iterations never nest. */
 class TurnScheduler {
   readonly #clock: Clock;
   readonly #turn: () => void;
   #isDue = false;
   #isRunning = false;
 
-  /** @param turn must not throw. */
+  /** @param iterate must not throw. */
   constructor(clock: Clock, turn: () => void) {
     this.#clock = clock;
     this.#turn = turn;
   }
 
-  /** Schedules a turn after the events that have already arrived. */
+  /** Schedules an iteration after the events that have already arrived. */
   soon(): void {
     if (this.#isDue) return;
     this.#isDue = true;
@@ -764,7 +767,7 @@ class TurnScheduler {
     });
   }
 
-  /** Runs a turn immediately, unless a turn is running. */
+  /** Runs an iteration immediately, unless one is already running. */
   now(): void {
     if (this.#isRunning) return;
     this.#isRunning = true;

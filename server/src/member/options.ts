@@ -13,7 +13,7 @@ export interface MemberOptions {
   readonly initialCluster: string;
   readonly peerAddress: string;
   readonly clientAddress: string;
-  /** Set if no other member can reach this one: what to do before a member is added. */
+  /** Set if peers cannot reach this member. Explains what to do before adding a member. */
   readonly whyNoPeers?: string | undefined;
   readonly seed: number;
   /** A number below 2^48 that differs from the numbers of earlier starts of this member. */
@@ -23,12 +23,12 @@ export interface MemberOptions {
   readonly raft: Omit<RaftOptions, 'id' | 'seed'>;
   readonly retention: LogRetention;
   readonly snapshotBytesMin: number;
-  /** Writes that need room are refused when the estimated size of the state reaches this limit. */
+  /** Writes that need space are rejected once the estimated state size reaches this limit. */
   readonly quotaBytes: number;
-  /** The largest state that the memory of the process holds, whatever the quotas allow. */
+  /** The largest state that fits in the process's memory, regardless of quotas. */
   readonly stateBytesMax?: number | undefined;
   readonly autoCompaction: AutoCompactionOptions;
-  /** The limit of the archive's memory, if the quota leaves room for it; 0 for no archive. */
+  /** Memory limit for the archive, as far as the quota allows; 0 disables the archive. */
   readonly archiveBytes: number;
   /** For how long the archive keeps a value after it was replaced; 0 without a limit. */
   readonly archiveRetentionMs: number;

@@ -4,8 +4,9 @@ import type { Clock } from '../ports.ts';
 const stepsPerTurn = 8;
 
 /**
- * Long reads that wait for their next step. Only a few continue in each turn of the event loop, in the order in which they
- * paused. Node accepts one connection in each turn, so long turns would add up for new connections.
+ * Long reads waiting for their next step. Only a few resume per event loop iteration, in FIFO
+ * order. Node accepts one connection per iteration, so long iterations would add up to long delays
+ * for new connections.
  */
 export class PausedWork {
   readonly #clock: Pick<Clock, 'defer'>;

@@ -34,7 +34,7 @@ interface Waiting {
   readonly payload: Uint8Array;
   readonly done: (outcome: Outcome) => void;
   readonly deadlineTick: number;
-  /** True if the command runs once even if its client repeats it. */
+  /** True if the command has a client sequence number, so it runs only once even if retried. */
   readonly isNumbered: boolean;
   /** The term in which the command was proposed; undefined while it waits for a leader. */
   term: number | undefined;
@@ -305,8 +305,8 @@ export class Proposals {
   }
 
   /**
-   * Called when the link to the leader of `term` is open again, and may have lost commands. Clients that can repeat theirs safely
-   * need not wait for the timeout.
+   * Called after reconnecting to the leader of `term`, since commands may have been lost. Clients
+   * with idempotent requests can then retry without waiting for the timeout.
    */
   relinked(term: number): void {
     for (const waiting of this.#waiting.list()) {

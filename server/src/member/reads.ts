@@ -27,7 +27,7 @@ export class Reads {
   /** Number of rounds that were repeated because no answer arrived in time. */
   slowRounds = 0;
   #hasLeader = false;
-  /** True if the member needs the read index, also if no read waits. */
+  /** True if the member needs a read index even when no read is waiting. */
   needsIndex = false;
   readonly #retryTicks: number;
   #waiting: Waiting[] = [];
@@ -46,7 +46,7 @@ export class Reads {
     this.#waiting.push({ done, deadlineTick });
   }
 
-  /** True if the next turn can start a round. */
+  /** True if the next loop iteration can start a round. */
   get hasUnasked(): boolean {
     const isNeeded = this.#waiting.length > 0 || this.needsIndex;
     return this.#round === undefined && isNeeded && this.#hasLeader;

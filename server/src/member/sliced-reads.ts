@@ -1,4 +1,7 @@
-/** Reads of one revision. Long reads take many turns of the event loop, so that they do not block other requests. */
+/**
+ * Reads at a single revision. Long reads are spread over many event loop iterations so that they do
+ * not block other requests.
+ */
 import type { LeaseId } from '@lockstep/client/protocol';
 import type { Steps } from '../core/base/steps.ts';
 import { emptyBytes, type KeyValue, type TxnRequest, withoutValue } from '../core/model.ts';
@@ -23,7 +26,10 @@ import type { Member } from './member.ts';
 /** Visiting this many keys takes a fraction of a millisecond. */
 const keysPerTurn = 1_000;
 
-/** The first step is short, because thousands of reads may arrive in one turn, and each takes that step at once. */
+/**
+ * The first step is short, because thousands of reads may arrive in one iteration, and each runs
+ * that step immediately.
+ */
 function paceOf(perTurn: number): Pace {
   return new Pace(perTurn, perTurn / 10);
 }
@@ -73,7 +79,7 @@ export async function readTxn(
   return { outcome, revision: txn.revision };
 }
 
-/** Finds the standing of a queue entry. A short queue takes no promise. */
+/** Finds an entry's queue position. Returns synchronously for a short queue. */
 export function readStanding(member: Reader, place: Place): Standing | Promise<Standing> {
   const { store } = member.machine;
   const txn = store.read(paceOf(keysPerTurn));
@@ -87,14 +93,14 @@ function* standingSteps(txn: StoreTxn, place: Place): Steps<Standing> {
     return false;
   };
   for (const queue of place.queues) yield* txn.visit(queue, take);
-  // The entry of a reader is not in the queue that it waits for.
+  // A read lock's entry is not in the queue that it waits on.
   if (!finder.exists) yield* txn.visit({ key: place.key, rangeEnd: emptyBytes }, take);
   return finder.standing;
 }
 
 type PastReader = Reader & { readonly machine: Past };
 
-/** A version from the archive takes longer than a key of the store. */
+/** Reading an archived version is slower than reading a key from the store. */
 const versionsPerTurn = 250;
 
 export async function readHistory(

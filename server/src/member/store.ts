@@ -236,7 +236,7 @@ export class MemberStore implements Store {
       await this.#readable();
       if (this.#member.machine.clusterVersion < erasureSince)
         throw new TableError('cluster_too_old');
-      // Only the archive can lose single keys, so the past of all keys moves there first.
+      // Only the archive can erase individual keys, so all history is moved there first.
       const { revision } = this.stamp();
       while (this.#member.machine.store.compactRevision < revision) {
         const command = this.#member.background.compactions.commandFor(revision);
@@ -480,6 +480,6 @@ const tooManyKeys =
   `${txnKeysReadMax.toLocaleString('en')} keys in total. Read them before the transaction instead`;
 
 function refusalError(code: Refusal['code'], details?: ErrorDetails): TableError {
-  // The text of the other cause, too many operations, would mislead.
+  // The default message, about too many operations, would be misleading here.
   return new TableError(code, code === 'too_many_operations' ? tooManyKeys : undefined, details);
 }

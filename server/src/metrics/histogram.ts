@@ -29,8 +29,8 @@ export class Histogram implements HistogramReading {
 }
 
 /**
- * Returns the value below which a share of the values is, interpolated within its bucket as by `histogram_quantile` of
- * Prometheus. Returns undefined if there are no values.
+ * Returns a quantile, interpolated within its bucket like Prometheus's `histogram_quantile`, or
+ * undefined if there are no values.
  */
 export function quantileOf(
   { bounds, counts }: Pick<HistogramReading, 'bounds' | 'counts'>,

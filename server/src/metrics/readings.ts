@@ -53,11 +53,11 @@ export interface StoreReadings {
   };
   /** How often another member no longer had entries that it had confirmed to this member. */
   readonly diskLosses: number;
-  /** How often this member made the cluster discard history for lack of room. */
+  /** How often this member made the cluster discard history for lack of space. */
   readonly earlyDiscards: number;
   readonly pendingVoters: number;
   readonly archiveBytes: number;
-  /** Infinity without a disk that tells its size. */
+  /** Infinity if the disk does not report its size. */
   readonly diskFreeBytes: number;
   readonly snapshots: {
     readonly saved: number;

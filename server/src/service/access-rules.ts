@@ -73,7 +73,7 @@ export interface Rule<Name extends StoreMethod> {
   ) => void;
 }
 
-/** Who may run each method of the store, and what is checked before. */
+/** Who may run each store method, and what is validated first. */
 export const rules: { readonly [Name in StoreMethod]: Rule<Name> } = {
   'kv.range': { kind: 'read', check: checkKey, authorise: authoriseRead },
   'kv.scan': { kind: 'read', check: checkKey, authorise: authoriseRead },

@@ -74,7 +74,7 @@ export class AuthorisedStore implements CallerStore {
         if (!isOld || triesLeft <= 1) throw error;
         caller = access.withCurrentRights(caller);
       } finally {
-        // Also the error of a read may tell something about the data.
+        // Even a read's error may reveal something about the data.
         if (kind === 'read') this.#authoriseAgain(view, rule.authorise, prepared);
       }
     }

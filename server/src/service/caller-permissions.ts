@@ -2,7 +2,7 @@ import { TableError } from '@lockstep/client/protocol';
 import type { AuthRights, AuthView, Store } from '../store.ts';
 import type { Caller, Permission } from './caller.ts';
 
-/** Knows the permissions of callers. */
+/** Resolves callers' permissions. */
 export class Access {
   readonly #store: Store;
   readonly #wallMs: () => number;

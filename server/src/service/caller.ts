@@ -80,8 +80,8 @@ export function requireAdministrator(caller: Caller): void {
 }
 
 /**
- * A put that keeps or returns the stored value also needs the permission to read the key. The put of a schema needs it for the
- * prefix, because its refusals tell what the keys contain.
+ * A put that keeps or returns the stored value also needs read permission for the key. Putting a
+ * schema needs it for the whole prefix, because validation errors reveal the keys' contents.
  * @throws TableError `permission_denied`.
  */
 export function authorisePut(caller: Caller, put: PutRequest): void {

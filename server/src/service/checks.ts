@@ -27,7 +27,7 @@ export const usualLimits: RequestLimits = {
 /** The highest `--max-request-bytes` of a member. */
 const raisedBytesMax = 10 * 1024 * 1024;
 
-/** Returns the size of a JSON message that has room for the largest request. */
+/** Returns the JSON message size needed for the largest request. */
 export function frameBytesFor({ bytesMax }: RequestLimits): number {
   return Math.max(limits.frameBytesMax, 2 * Math.min(bytesMax, raisedBytesMax));
 }
@@ -69,7 +69,7 @@ function checkPut({ key, value, lease, ignoreValue, ignoreLease }: PutRequest, p
   }
 }
 
-/** Checks a put that is a request of its own. @throws TableError also `request_too_large`. */
+/** Checks a put outside a transaction. @throws TableError including `request_too_large`. */
 export function checkWholePut(put: PutRequest, { bytesMax } = usualLimits): void {
   checkPut(put);
   checkSize(put.key.length + put.value.length, bytesMax, 'key and value');
@@ -175,7 +175,7 @@ function checkLargeTxn(request: TxnRequest, allowed: RequestLimits): void {
 
 interface Budget {
   readonly operationsMax: number;
-  /** The longest list of each nesting level is subtracted (as in etcd). */
+  /** Operations still allowed. Each nesting level subtracts its longest list, as in etcd. */
   readonly left: number;
   readonly depth: number;
 }

@@ -1,4 +1,4 @@
-/** The errors `permission_denied`. They name only keys that the caller has named. */
+/** Builds `permission_denied` errors. They mention only keys that the caller supplied. */
 import {
   arrayFromBytes,
   type ByteString,

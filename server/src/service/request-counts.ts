@@ -76,7 +76,9 @@ export class RequestCounts {
     counts.note(outcome, this.#monotonicMs() - sinceMs);
   }
 
-  /** Excludes the requests of operators and of the console page, which would hide those of an idle cluster. */
+  /**
+   * Excludes operator and console requests, which would drown out the traffic of a quiet cluster.
+   */
   totals(): RequestTotals {
     const counts = new Array<number>(durationBounds.length + 1).fill(0);
     for (const { method, seconds } of this.#methods.values()) {

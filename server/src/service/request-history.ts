@@ -3,7 +3,7 @@ import { quantileOf } from '../metrics/histogram.ts';
 import type { RequestTotals } from '../metrics/readings.ts';
 import { durationBounds } from './request-counts.ts';
 
-/** Ten minutes with the interval of `startApis`. */
+/** Ten minutes at the sampling interval that `startApis` uses. */
 const samplesMax = 120;
 
 interface Change {

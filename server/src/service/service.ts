@@ -48,16 +48,16 @@ export interface MemberReadings {
   readonly service: ServiceReadings;
 }
 
-/** What the service asks without a caller. */
+/** The store methods that the service uses without a caller. */
 export type StoreReports = Pick<
   Store,
   'stamp' | 'status' | 'epochs' | 'readings' | 'confirmLeadership'
 >;
 
-/** The store as one caller may use it. Promises reject only with a TableError. */
+/** One caller's view of the store. Promises reject only with a TableError. */
 export type CallerStore = Pick<Store, 'run' | 'snapshot'>;
 
-/** The room of a client for a response. */
+/** Reserves buffer space for a response to a client. */
 export interface AnswerRoom {
   /**
    * Returns a promise if the client has to read earlier responses first.
@@ -136,7 +136,7 @@ export abstract class Service {
    */
   abstract storeFor(method: Counted, caller: Caller): CallerStore;
 
-  /** Returns the limits within which the store takes a put or a transaction. */
+  /** Returns the store's limits for a put or a transaction. */
   async storeLimits(_caller: Caller): Promise<RequestLimits> {
     return this.limits;
   }
@@ -161,7 +161,8 @@ export abstract class Service {
   abstract openWatches(sink: WatchSink): Watches;
 
   /**
-   * Finds the standing of a queue entry, at a revision that is not older than any that this service has reported.
+   * Finds an entry's queue position, at a revision at least as new as any that this service has
+   * reported.
    * @param linearizable true if the entry may have been created at another member.
    * @throws TableError if the caller may not read the entry and its queues.
    */

@@ -13,7 +13,7 @@ export type Woken = (revision: number | undefined) => void;
 export interface Question {
   readonly place: Place;
   readonly caller: Caller;
-  /** See {@link Service.standing}. */
+  /** True if the entry may have been created at another member. */
   readonly linearizable: boolean;
   readonly woken: Woken;
 }
@@ -44,8 +44,9 @@ export class WaitingEntries {
   }
 
   /**
-   * Returns the standing of an entry. If another entry is ahead, calls `woken` once, unless {@link close} is called before.
-   * @throws TableError (rejects) the errors of a read and of a watch.
+   * Returns an entry's queue position. If another entry is ahead, calls `onWake` once, unless
+   * {@link close} is called first.
+   * @throws TableError (rejects) any read or watch error.
    */
   async ask({ place, caller, linearizable, woken }: Question): Promise<Stamped<Standing>> {
     const standing = await this.#service.standing(place, caller, linearizable);

@@ -145,9 +145,9 @@ export class Watches {
   }
 
   /**
-   * Resolves when {@link create} can be called; undefined if it can be called at once.
-   * @param minRevision a revision that the store must have applied before; 0 for none.
-   * @throws TableError like {@link authorise}, and rejects with the errors of the store.
+   * Resolves when {@link create} can be called; undefined if it can be called immediately.
+   * @param minRevision a revision that the store must apply first; 0 for none.
+   * @throws TableError like {@link authorize}, and rejects with the store's errors.
    */
   prepare(request: WatchRequest, caller: Caller, minRevision = 0): Promise<void> | undefined {
     if (minRevision === 0 && this.#source.prepare === undefined) return undefined;
@@ -170,8 +170,8 @@ export class Watches {
   }
 
   /**
-   * Returns whether a watch starts after the revision that follows `revision`. A client that resumes it from there would
-   * receive events from before its start.
+   * Returns whether any watch starts after `revision + 1`. A client that resumed it from there
+   * would receive events from before its start.
    */
   startsLater(revision: number): boolean {
     for (const next of this.#next.values()) if (next > revision + 1) return true;

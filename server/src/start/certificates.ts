@@ -13,7 +13,7 @@ export interface MemberTls {
   readonly peer: TlsIdentity | undefined;
   /** Reloads changed files now instead of at the next connection. Never rejects. */
   check(): Promise<void>;
-  /** Also begins to reload changed files, because the peer port rarely gets a new connection. */
+  /** Also starts reloading changed files, because the peer port rarely gets a new connection. */
   readings(): CertificateReading[];
   close(): void;
 }
@@ -84,7 +84,7 @@ async function openPort(
     },
   );
   for (const { kind, text } of identity.flaws) {
-    // The identity warns of its expiry by itself.
+    // `TlsIdentity` already warns about expiry.
     if (kind !== 'time') log.process('configured', `${settings.certFile} ${text}`);
   }
   return identity;

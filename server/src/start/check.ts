@@ -99,7 +99,10 @@ function isUnused(disk: SystemDisk, { name, join, initialClusterToken }: MemberC
   return false;
 }
 
-/** The check asks no other member, so it cannot know whether the member was replaced since. @throws Error */
+/**
+ * This check contacts no peers, so it cannot tell whether the member has since been replaced.
+ * @throws Error
+ */
 function refuseGivenWay(disk: SystemDisk): void {
   const reason = readGaveWay(disk);
   if (reason === undefined) return;
@@ -108,10 +111,10 @@ function refuseGivenWay(disk: SystemDisk): void {
   );
 }
 
-/** The data directory of an etcd would otherwise be treated as empty. @throws Error */
+/** An etcd data directory would otherwise be treated as empty. @throws Error */
 export function refuseEtcdDirectory(dataDir: string): void {
   const has = (name: string): boolean => existsSync(path.join(dataDir, name));
-  // With --wal-dir, an etcd has its log elsewhere.
+  // With --wal-dir, etcd keeps its WAL elsewhere.
   const found = ['member/wal', 'member/snap'].find(has);
   if (found === undefined || has(identityFile)) return;
   throw new Error(

@@ -14,7 +14,7 @@ import { commonNameOf } from '../io/tls/certificate-names.ts';
 import type { MemberTls } from './certificates.ts';
 import { readConsole } from './console-files.ts';
 
-/** What a member or gateway closes when it stops, in the order in which it was opened. */
+/** Cleanup functions for a member or gateway, in the order their resources were opened. */
 export type Closers = (() => Promise<void>)[];
 
 export async function closeAll(closers: Closers): Promise<void> {
@@ -41,7 +41,7 @@ export async function openClientPort(
   return port;
 }
 
-/** Serves all APIs on the port, and the status on the addresses for it. */
+/** Serves all APIs on the client port, and metrics and health checks on the metrics addresses. */
 export async function serveClients(
   config: Config,
   tls: MemberTls,

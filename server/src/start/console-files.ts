@@ -7,7 +7,7 @@ import { gzipSync } from 'node:zlib';
 import type { ConsoleFile } from '../api/console/page.ts';
 import { embeddedFile } from '../io/embedded-files.ts';
 
-/** Has the names of all files that console/build.js has created. */
+/** Lists all the files that console/build.js generated. */
 const listName = 'console-files.json';
 const pageName = 'console.html';
 
@@ -19,7 +19,9 @@ const contentTypes: Readonly<Record<string, string>> = {
   '.json': 'application/json',
 };
 
-/** The output folder of the build, relative to the main module: as ECMAScript module, as CommonJS module, as source. */
+/**
+ * The build output folder relative to the main module, when run as ESM, as CommonJS or from source.
+ */
 const folders = ['../console/', '../../console/', '../dist/console/'];
 
 /**

@@ -35,7 +35,7 @@ export async function openData(config: MemberConfig, host: DataHost): Promise<Op
   if (place !== undefined) {
     const recovered = await recover(config, host, place);
     if (!isUntouched(recovered)) return admit(config, host, recovered);
-    // The cluster has not begun, perhaps because the records were wrong.
+    // The cluster never formed, perhaps because the SRV records were wrong.
     await close(recovered);
   }
   return openListed(await discoverMembers({ ...config, discoverySrv }, host.log), host);

@@ -1,4 +1,4 @@
-/** Finds the members of a cluster in the DNS, in the same SRV records as etcd. */
+/** Discovers cluster members through DNS, using the same SRV records as etcd. */
 import dns from 'node:dns/promises';
 import { setTimeout as pause } from 'node:timers/promises';
 import pRetry, { AbortError } from 'p-retry';
@@ -7,12 +7,12 @@ import { checkCluster } from '../config/initial-cluster.ts';
 import { asFlag } from '../config/settings.ts';
 import type { Log } from './log.ts';
 
-/** The queries of a member; those of Node, except in tests. */
+/** Node's DNS functions, which tests can replace. */
 export type Resolver = Pick<typeof dns, 'resolveSrv' | 'lookup'>;
 
 type Discovering = MemberConfig & { readonly discoverySrv: string };
 
-/** The system waits much longer for the answer to a query. */
+/** The system's own DNS timeout is much longer. */
 const answerMsMax = 5_000;
 const retryMs = { minTimeout: 1_000, maxTimeout: 30_000 };
 
@@ -106,7 +106,10 @@ async function readMembers(
   return { addresses, own, warnings };
 }
 
-/** Finds the address of this member among those in the records, also if one has a host name and the other an IP address. */
+/**
+ * Finds this member's address in the SRV records, even if one side uses a host name and the other
+ * an IP address.
+ */
 async function ownAddress(
   peerAdvertise: string,
   addresses: readonly string[],

@@ -1,4 +1,6 @@
-/** Inner names with which the command starts a member or a gateway. They may change with any version. */
+/**
+ * Internal exports that the CLI uses to start a member or gateway. They may change in any release.
+ */
 export { runMember } from '../main.ts';
 export { bootstrapCluster, hasMemberData } from './bootstrap-cluster.ts';
 export { checkGateway, checkMember } from './check.ts';

@@ -1,4 +1,4 @@
-/** Checks the listen addresses without opening their ports, which a running member may have. */
+/** Checks the listen addresses without binding their ports, which a running member may be using. */
 
 import { lookup } from 'node:dns/promises';
 import { createServer, isIPv4 } from 'node:net';
@@ -65,7 +65,7 @@ async function ipsOf(host: string): Promise<string[]> {
   return found.map(({ address }) => address);
 }
 
-/** Only Linux reserves the port on every address for a listener on all addresses. */
+/** Only on Linux does a wildcard listener reserve its port on every address. */
 function occupies(listening: string, ip: string): boolean {
   if (listening === ip) return true;
   if (process.platform !== 'linux') return false;

@@ -112,7 +112,10 @@ export interface Log {
   internalError(thrown: unknown): void;
 }
 
-/** @param destination receives lines of JSON; by default standard output, which gets sentences if it is a terminal. */
+/**
+ * @param destination receives JSON lines. Defaults to standard output, which gets plain text if it
+ * is a terminal.
+ */
 export function openLog(
   { name, logLevel }: { readonly name: string; readonly logLevel: LogLevel },
   destination?: { write(line: string): void },
@@ -132,7 +135,7 @@ export function openLog(
       reason,
     });
   const isTerminal = isatty(1);
-  // The destination of pino itself would retry a failed write forever when the process exits.
+  // pino's own destination would retry a failed write forever when the process exits.
   const write = (line: string): void => {
     const text = isTerminal ? sentenceOf(line) : line;
     if (text !== undefined) standardOutput.write(text, reportLost);
@@ -193,7 +196,10 @@ const labels: Readonly<Record<string, string>> = {
   fatal: 'error: ',
 };
 
-/** Returns the local time and the sentence of a line of JSON, or undefined if the event is no news for a person. */
+/**
+ * Formats a JSON log line as local time and message. Returns undefined for events not worth showing
+ * on a terminal.
+ */
 export function sentenceOf(line: string): string | undefined {
   const { level, time, event, msg, before, err }: LogLine = JSON.parse(line);
   if (event === 'cluster_version_raised' && before === 1) return undefined;
@@ -202,7 +208,10 @@ export function sentenceOf(line: string): string | undefined {
   return `${clock} ${labels[level] ?? ''}${printable(`${msg}${cause}`)}\n`;
 }
 
-/** Sentences quote other members and clients, which must neither control the terminal nor imitate a line of the log. */
+/**
+ * Messages quote input from peers and clients, which must not control the terminal or forge log
+ * lines.
+ */
 function printable(text: string): string {
   return text.replace(/\p{Cc}/gu, (character) => (character === '\n' ? '\n  ' : '\ufffd'));
 }

@@ -2,7 +2,7 @@ import type { MemberRecord } from '../core/cluster/member-table.ts';
 
 /** A host whose cluster was bootstrapped in a separate step, so that starting its member never creates one. */
 export interface ManagedHost {
-  /** The error of a member that has no data, unless a running cluster has added it. */
+  /** The error message for a member that has no data and was not added by a running cluster. */
   readonly whyNoBootstrap: string;
   /** Called at startup and after each membership change. */
   recordMembership(hasPeers: boolean): void;

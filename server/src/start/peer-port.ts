@@ -11,7 +11,7 @@ import type { Log } from './log.ts';
 export interface PeerPort {
   /** The address that is bound. */
   readonly address: string;
-  /** Set if no other member can reach the port: what to do before a member is added. */
+  /** Set if peers cannot reach the port. Explains what to do before adding a member. */
   readonly whyNoPeers?: string | undefined;
 }
 
@@ -26,7 +26,8 @@ export async function listenForPeers(
   } catch (error) {
     const failure = error as NodeJS.ErrnoException;
     const flag = '--peer-listen (and --peer-advertise and --initial-cluster to match)';
-    // By default the peer port is on the host of the client port, whose setting is then wrong.
+    // The peer port defaults to the client port's host, in which case the client setting is at
+    // fault.
     const isOfClients = isAboutHost(failure) && checkedAddress(listen).host === host;
     const address = isOfClients ? listen : peerListen;
     // Without a setting of its own, the peer port follows the client port.
@@ -36,8 +37,9 @@ export async function listenForPeers(
 }
 
 /**
- * Moves a peer port that nobody has asked for to loopback, unless the member has peers. The port must
- * stay on the network until the data is open: a founder that has lost its disk hears of its cluster only there.
+ * Moves an unconfigured peer port to loopback, unless the member has peers. The port must stay
+ * reachable until the data directory is open, because only there can a founding member that lost
+ * its disk hear from its cluster.
  */
 export async function settlePeerPort(
   config: MemberConfig,

@@ -1,4 +1,7 @@
-/** Asks the other peer addresses before a member serves, so that no slip makes a second store. */
+/**
+ * Probes the other peer addresses before a member serves, so that an operator's mistake cannot
+ * cause split brain.
+ */
 import { promisify } from 'node:util';
 import { isLoopback } from '../config/advertised.ts';
 import { type MemberConfig, splitAddress } from '../config/config.ts';
@@ -12,7 +15,7 @@ import { readGaveWay, stayDownSentence, writeGaveWay } from '../storage/gave-way
 import { foundingIdOf } from './member-options.ts';
 import { keepsWorking, type Starter, type Verdict, verdictOf } from './split-brain-guard.ts';
 
-/** Twice the time after which a member dials a missing member again. */
+/** Twice the interval at which a member redials a missing peer. */
 const listenTicks = 20;
 const lookupMsMax = 3_000;
 
@@ -25,8 +28,8 @@ export interface AskingHost extends SurveyPorts {
 }
 
 /**
- * Resolves with the place that a working cluster holds for this member, or with undefined if the
- * member may start as it is.
+ * Resolves with the identity that a running cluster has reserved for this member, or with undefined
+ * if the member can start as it is.
  * @param recovered undefined if the data directory is empty.
  * @throws Error if the member must not serve.
  */
@@ -58,7 +61,10 @@ export async function probePeers(
   throw new Error(stayDownSentence(disk, verdict.sentence));
 }
 
-/** Returns the peer addresses at which a place may wait for a member that cannot read its data. */
+/**
+ * Returns the addresses of peers that may be expecting a replacement for a member with unreadable
+ * data.
+ */
 export async function askWithoutData(
   config: MemberConfig,
   host: AskingHost,
@@ -69,7 +75,7 @@ export async function askWithoutData(
   return others.map(({ address }) => address);
 }
 
-/** @param earlier a reason for which the member stays down, whatever the others answer. */
+/** @param earlier an existing reason to stay down, regardless of what the peers answer. */
 function survey(
   config: MemberConfig,
   host: AskingHost,
@@ -81,12 +87,13 @@ function survey(
   const known = [...starter.fellows, ...starter.listed];
   const addresses = known.filter((address) => host.bound(address) !== self.address);
   const mayBeDialed = hasKnownPort(config) || addresses.length > 0;
-  // Founders of a larger cluster wait for each other anyway, and meet dialers as `Strangers`.
-  // A restored member that is still alone may have been superseded by a later restore.
+  // Founding members of a larger cluster wait for each other anyway, and `ForeignPeers` handles
+  // their dialers. A restored member that is still alone may have been superseded by a later
+  // restore.
   const needsDialers = isReturning
     ? starter.isAlone && self.formerClusterIds.length > 0
     : starter.isAlone || config.join !== undefined || earlier !== undefined;
-  // A member that stays down is no rival, and must not make others give way.
+  // A member that stays down cannot cause split brain, so it must not keep others from serving.
   if (earlier !== undefined) self = { ...self, stage: 'empty' };
   const plan = {
     self: () => self,
@@ -101,7 +108,8 @@ function survey(
         earlier === undefined
           ? verdictOf(starter, others)
           : { kind: 'stayDown', sentence: earlier };
-      // Whoever asks from now on is too late to stop this member, and must give way itself.
+      // Any peer that probes from now on is too late to stop this member, and must stay down
+      // itself.
       if (verdict.kind === 'serve' && starter.isAlone) self = { ...self, stage: 'starting' };
       resolve({ verdict, others });
     }).start();
@@ -156,7 +164,7 @@ function stageOf(recovered: Recovered): Stage {
   return isRegistered || raft.entries.length > 0 ? 'starting' : 'restored';
 }
 
-/** Returns the new member that waits for its first start at the address of this member. */
+/** Returns the member that was added at this member's address but has not started yet. */
 export async function waitingPlace(
   config: MemberConfig,
   host: AskingHost,

@@ -1,4 +1,7 @@
-/** Decides whether a starting member may serve, from what runs at the other peer addresses. */
+/**
+ * Decides whether a starting member may serve, based on what is running at the other peer
+ * addresses.
+ */
 import { awaits, titleOf } from '../member/membership/strangers.ts';
 import type { Presence } from '../member/peers/frame.ts';
 import { joinAdvice } from '../member/peers/links.ts';
@@ -7,7 +10,7 @@ export interface Starter {
   readonly self: Presence;
   /** True if the member needs no other member to elect a leader. */
   readonly isAlone: boolean;
-  /** The peer addresses in its member table, without those of members that still wait to vote. */
+  /** The peer addresses in its member table, excluding learners that await promotion. */
   readonly fellows: readonly string[];
   /** The peer addresses in its settings. */
   readonly listed: readonly string[];
@@ -17,7 +20,9 @@ export interface Starter {
 
 export type Verdict =
   | { readonly kind: 'serve' }
-  /** After `stop`, the next start decides anew. After `stayDown`, only the operator does. */
+  /**
+   * After `stop`, the next start checks again. `stayDown` persists until an operator intervenes.
+   */
   | { readonly kind: 'stop' | 'stayDown'; readonly sentence: string };
 
 const serve: Verdict = { kind: 'serve' };
@@ -28,7 +33,7 @@ export function verdictOf(starter: Starter, others: readonly Presence[]): Verdic
   return verdictOfReturning(starter, others);
 }
 
-/** An empty member that is not alone cannot begin a store without all the others: see `Joining`. */
+/** An empty member with peers cannot create a cluster without all of them; see `Joining`. */
 function verdictOfEmpty(starter: Starter, others: readonly Presence[]): Verdict {
   const { self, isAlone, whyNoBootstrap } = starter;
   if (!isAlone) return serve;
@@ -70,7 +75,7 @@ function verdictOfReturning(starter: Starter, others: readonly Presence[]): Verd
   return { kind: 'stayDown', sentence };
 }
 
-/** Returns true if the cluster of `self` has run on without it, as during a rolling restart. */
+/** Returns true if `self`'s cluster kept running without it, as during a rolling restart. */
 export function keepsWorking(other: Presence, self: Presence): boolean {
   return other.clusterId === self.clusterId && ['led', 'leaderless'].includes(other.stage);
 }
@@ -80,8 +85,9 @@ function hasServed({ stage }: Presence): boolean {
 }
 
 /**
- * The operator has restored `other` in the place of the cluster of `self`, whose backup it need not
- * have. A snapshot of an etcd may name no ancestor, and then `member add` is the only sign.
+ * Returns true if `other` was restored to replace `self`'s cluster, not necessarily from that
+ * cluster's backup. An etcd snapshot may name no former cluster, leaving `member add` as the only
+ * sign.
  */
 function succeeds(other: Presence, { self, fellows, listed }: Starter): boolean {
   const line = [self.clusterId, ...self.formerClusterIds];

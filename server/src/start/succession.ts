@@ -1,4 +1,4 @@
-/** Lets a member that was replaced at its own address join again without the help of a person. */
+/** Lets a member that was replaced at the same address rejoin automatically. */
 import { promisify } from 'node:util';
 import type { MemberConfig } from '../config/config.ts';
 import type { Member } from '../member/member.ts';
@@ -7,7 +7,7 @@ import { writeGaveWay } from '../storage/gave-way.ts';
 import { close, type DataHost, type OpenedData, openData, takePlace } from './data.ts';
 import { askWithoutData, waitingPlace } from './peer-probe.ts';
 
-/** Opens the data directory, or the one of the successor if the cluster has replaced this member. */
+/** Opens the data directory, or creates a new one if the cluster has replaced this member. */
 export async function openOwnData(config: MemberConfig, host: DataHost): Promise<OpenedData> {
   const opened = await openData(config, host).catch(async (error: Error) => {
     const addresses = mustBeReplaced(error) ? await askWithoutData(config, host, error) : [];
@@ -31,7 +31,8 @@ export async function prepareSuccessor(
   addresses: readonly string[],
 ): Promise<boolean> {
   if (!mustBeReplaced(error)) return false;
-  // Otherwise its service would restart it, and it would serve stale reads whenever its former peers are down.
+  // Otherwise its service manager would restart it, and it would serve stale reads whenever its
+  // former peers are down.
   if (error instanceof RemovedMemberError) await promisify(writeGaveWay)(host.disk, error.message);
   const successor = await waitingPlace(config, host, addresses);
   if (successor === undefined) return false;
@@ -39,13 +40,13 @@ export async function prepareSuccessor(
   return true;
 }
 
-/** Returns the peer addresses at which a place may wait for the successor of a member. */
+/** Returns the addresses of peers that may be expecting this member's replacement. */
 export function addressesKnownTo({ machine, strangers, joined }: Member): string[] {
   const listed = machine.members.list().map(({ peerAddress }) => peerAddress);
   return joined ? listed : [...listed, ...strangers.addresses()];
 }
 
-/** The member has stopped, and its data directory is now that of its successor. */
+/** The member has stopped, and its data directory now belongs to its replacement. */
 export class SuccessorError extends Error {
   override readonly name = 'SuccessorError';
 

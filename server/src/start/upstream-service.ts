@@ -17,7 +17,7 @@ import { version } from '../version.ts';
 import type { Closers } from './clients.ts';
 
 const refreshMs = 10_000;
-/** Reboots of hosts with members depend on these checks. */
+/** Rebooting a host that runs a member depends on these health checks. */
 const checkMs = 2_000;
 
 export interface UpstreamServiceOptions
@@ -29,7 +29,10 @@ export interface UpstreamServiceOptions
   readonly isLockstep?: OpenMembersOptions['isLockstep'];
   readonly past: Past;
   readonly reports: UpstreamReports;
-  /** Called once if the cluster was replaced. The service must then be closed, and another one opened with this past. */
+  /**
+   * Called once if the cluster was replaced. The caller must then close the service and pass the
+   * argument to a new one.
+   */
   readonly replaced: (past: Past) => void;
 }
 
@@ -142,7 +145,8 @@ export async function openUpstreamService(
       store,
       version,
       authentication,
-      // The cluster has the limits. These only protect the gateway, and are far above what etcd advises.
+      // The cluster enforces its own limits. These only protect the gateway, and are far above
+      // etcd's recommendations.
       limits: { bytesMax: 32 * 1024 * 1024, operationsMax: 100_000 },
       wallMs: () => clock.wallMs(),
       monotonicMs: () => clock.monotonicMs(),
@@ -160,14 +164,17 @@ interface Refreshed {
   readonly clock: Clock;
 }
 
-/** Reads at intervals what a member always knows: its peers, the alarms, and whether authentication is enabled. */
+/**
+ * Polls for what a member would know locally: its peers, the alarms, and whether authentication is
+ * enabled.
+ */
 function startRefreshing(
   { cluster, store, connections, clock }: Refreshed,
   compareHistory: () => Promise<void>,
 ): () => Promise<void> {
   const refresh = (): void => {
     const own = store.forUser(cluster.latestUser);
-    // Without an answer, the earlier values stay.
+    // If a request fails, the previous values are kept.
     void Promise.allSettled([
       cluster.refreshAuth(),
       own.run('cluster.members', { linearizable: true }),

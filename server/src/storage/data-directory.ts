@@ -20,8 +20,9 @@ export interface DirectoryIdentity extends StorageIdentity {
 }
 
 /**
- * `restored`: from a backup and a list of members. `recovered`: as one member on purpose, whatever
- * members its settings list, from its own data or from a backup.
+ * - `restored`: from a backup and a list of members.
+ * - `recovered`: deliberately as a single member, from its own data or a backup, regardless of the
+ *   members in its settings.
  */
 export type ClusterOrigin = 'restored' | 'recovered';
 

@@ -6,7 +6,7 @@ const segmentsPerDisk = 32;
 
 export interface DiskRoom {
   readonly freeBytes: number;
-  /** The free space and the files of the member. */
+  /** The free space plus the size of the member's files. */
   readonly totalBytes: number;
   /** The size of a new log segment. */
   readonly segmentBytes: number;

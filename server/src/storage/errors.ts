@@ -46,7 +46,7 @@ export class ReplaceMemberError extends Error {
 /** The member was removed from its cluster. */
 export class RemovedMemberError extends ReplaceMemberError {}
 
-/** Returns true if only a new member can take the place of the one with this error. */
+/** Returns true if the only way to recover from this error is to replace the member. */
 export function mustBeReplaced(error: Error): boolean {
   return (
     error instanceof CorruptionError ||
@@ -63,7 +63,7 @@ export function replaceAdvice(name: string, location: string): string {
   );
 }
 
-/** Adds to an error of {@link CorruptionError} or {@link IncompleteDataError} what to do about the member. */
+/** Adds recovery advice to a {@link CorruptionError} or {@link IncompleteDataError}. */
 export function withAdvice(error: Error, name: string, location: string): Error {
   if (error instanceof CorruptionError || error instanceof IncompleteDataError) {
     const advice = replaceAdvice(name, location);

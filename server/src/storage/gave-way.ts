@@ -1,12 +1,13 @@
 /**
- * A member that was removed, or has given way to another cluster, records the reason in its data directory.
- * A service manager keeps restarting such a member, and it would serve once that cluster is briefly down.
+ * A member that was removed, or superseded by another cluster, records the reason in its data
+ * directory. A service manager keeps restarting such a member, which would otherwise start serving
+ * whenever that cluster is briefly down.
  */
 import type { Disk, Done } from '../ports.ts';
 
 export const gaveWayFile = 'gave-way.txt';
 
-/** Returns the reason, or undefined if the member has not given way. */
+/** Returns the recorded reason, or undefined if there is no marker file. */
 export function readGaveWay(disk: Disk): string | undefined {
   if (!disk.list().includes(gaveWayFile)) return undefined;
   const file = disk.open(gaveWayFile, 'read');

@@ -10,7 +10,7 @@ const put = (apis: OpenApis, key: string, body: string) =>
 
 const asBrowser = { accept: 'text/event-stream' };
 
-test('[W-52] proxies are told to forward each event at once, also by the JSON gateway of etcd', async (t) => {
+test("[W-52] proxies are told to forward each event immediately, including by etcd's JSON gateway", async (t) => {
   const apis = await openApis(t);
   const gatewayWatch = { method: 'POST', body: '{"create_request":{"key":"YQ=="}}' };
   for (const response of [

@@ -24,7 +24,7 @@ test('[W-50] every unary method is a POST with its parameters as the body', asyn
   }
 });
 
-test('[W-50] streaming methods, unknown methods and other HTTP verbs are refused', async (t) => {
+test("[W-50] streaming methods, unknown methods and other HTTP methods are refused", async (t) => {
   const apis = await openApis(t);
   const watch = await http(apis, '/v1/watch.create', { method: 'POST', body: '{"key":"a"}' });
   assert.equal(watch.status, 404);

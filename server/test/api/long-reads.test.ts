@@ -7,7 +7,8 @@ import { test } from 'node:test';
 import { Client, op } from '@lockstep/client';
 import { startMember } from '@lockstep/server';
 
-// The member and its clients share the event loop of this process, so the order depends on turns and not on time.
+// The member and its clients share this process's event loop, so the order depends on iterations,
+// not on time.
 test('new connections and small reads are answered while many long reads take their turns', async (t) => {
   const dataDir = mkdtempSync(join(tmpdir(), 'lockstep-member-'));
   t.after(() => rmSync(dataDir, { recursive: true, force: true }));

@@ -226,7 +226,7 @@ test('a user who may write the keys is checked, and cannot change their schema',
   await assert.rejects(ada.delete(schemaKey), { code: 'permission_denied' });
 });
 
-test('setting a schema needs the right to read its whole prefix', async (t) => {
+test("setting a schema needs permission to read its whole prefix", async (t) => {
   const ada = await withUser(t, {}, { '.lockstep-schema/': 'write', 'app/team/': 'read' });
   const denied = {
     code: 'permission_denied',

@@ -209,7 +209,7 @@ test('queuedBytes counts frames until they are sent, then drained is called', ()
     assert.equal(link.queuedBytes(), 0);
     const before = handler.events.filter((event) => event === 'drained').length;
     for (let count = 0; count < 20; count++) link.send(new Uint8Array(2_000_000));
-    // The operating system takes the first megabytes at once.
+    // The operating system accepts the first few megabytes immediately.
     assert.ok(link.queuedBytes() >= 10 * 2_000_008, `${link.queuedBytes()} bytes are queued`);
     await handler.until(
       () => handler.events.filter((event) => event === 'drained').length > before,

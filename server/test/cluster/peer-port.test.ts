@@ -90,7 +90,7 @@ for (const [kind, isSecure] of [
   ['without TLS', false],
   ['with TLS for clients', true],
 ] as const) {
-  test(`a founder ${kind} and without a peer setting begins no second store`, limit, async (t) => {
+  test(`a founder ${kind} and without a peer setting does not cause a split brain`, limit, async (t) => {
     const { start, grow, dataDir } = await scene(t, isSecure);
     await grow();
     rmSync(dataDir, { recursive: true });
@@ -99,7 +99,7 @@ for (const [kind, isSecure] of [
   });
 }
 
-test('a restored member without a peer setting begins no second store', limit, async (t) => {
+test("a restored member without a peer setting does not cause a split brain", limit, async (t) => {
   const { start, grow, restore, dataDir } = await scene(t, false);
   await grow();
   await restore();

@@ -17,7 +17,10 @@ const none = '' as ByteString;
 const everyKey = { key: '\0' as ByteString, rangeEnd: '\0' as ByteString };
 const mebibyte = 1024 * 1024;
 
-/** Two members with the same log. The second one frees its memory at once, and is restored from snapshots. */
+/**
+ * Two members with the same log. The second frees its memory immediately and is restored from
+ * snapshots.
+ */
 class Members {
   readonly first = new Machine();
   second = new Machine();
@@ -132,7 +135,7 @@ function randomStep(members: Members, random: Random, keys: number, isLossless: 
 }
 
 for (const seed of seedsToRun([1, 2, 3])) {
-  test(`[W-67] [W-68] an archive with room knows every change and every past state (seed ${seed})`, () => {
+  test(`[W-67] [W-68] an archive with enough space keeps every change and every past state (seed ${seed})`, () => {
     const [members, random] = [new Members(), new Random(seed)];
     for (let step = 0; step < 2_000; step++) randomStep(members, random, 700, true);
     const expected = members.events.toSorted(
@@ -186,7 +189,7 @@ for (const seed of seedsToRun([1, 2, 3])) {
   });
 }
 
-test('keys with a lease, and keys that never change, take no room in the archive', () => {
+test("keys with a lease, and keys that never change, take no space in the archive", () => {
   const members = new Members();
   members.put('config/color', 'blue');
   for (let count = 0; count < 200; count++) {

@@ -39,7 +39,7 @@ for (const [title, members, isSmall, key, written] of [
   });
 }
 
-test('a member that crashes while it makes room loses no write', async (t) => {
+test("a member that crashes while freeing disk space loses no write", async (t) => {
   const { cluster, client, run, write } = await scene(t, 1);
   const [member] = cluster.members;
   member.disk.capacityBytes = capacityBytes / 2;
@@ -104,7 +104,7 @@ test('the full disk of a leader costs neither writes nor history', async (t) => 
   assert.equal((await run(new Maintenance(client).status())).compactRevision, 0);
 });
 
-test('a member that returns makes room for the larger snapshot of its leader', async (t) => {
+test("a returning member frees disk space for its leader's larger snapshot", async (t) => {
   const { cluster, write, stopped } = await scene(t, 3, {
     logEntriesKept: 3,
     logBytesKept: 65_536,

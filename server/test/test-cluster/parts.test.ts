@@ -62,7 +62,7 @@ test('a simulated member writes a regular data directory', async (t) => {
   assert.ok(recovered.raft.entries.length > 0);
 });
 
-test('a kill may lose unsynced data, and closes the links of the member at once', async (t) => {
+test("a kill may lose unsynced data, and closes the member's links immediately", async (t) => {
   const kept = new Set<boolean>();
   for (let seed = 1; seed <= 12; seed++) {
     const cluster = await createTestCluster({ members: 3, seed });

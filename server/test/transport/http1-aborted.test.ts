@@ -51,7 +51,7 @@ test('[W-12] each of many pipelined requests runs after the one before it', asyn
   const socket = connect(apis.port, '127.0.0.1');
   t.after(() => socket.destroy());
   const head = `/v1/kv/a HTTP/1.1\r\nHost: ${apis.address}\r\n`;
-  // More than the member reads at once.
+  // More than the member reads in one go.
   const values = Array.from({ length: 300 }, (_, at) => `value ${at}`.padEnd(1_000));
   for (const value of values) {
     socket.write(`PUT ${head}Content-Length: ${value.length}\r\n\r\n${value}GET ${head}\r\n`);

@@ -33,7 +33,7 @@ export function withUpdates(packages: readonly string[], install: Installer['ins
 
 interface StartedAgent extends OwnProcess {
   readonly running: Promise<void>;
-  /** Stops the agent in order. */
+  /** Stops the agent gracefully. */
   stop(): Promise<void>;
 }
 

@@ -119,7 +119,7 @@ export async function writeJobs(processes: OwnProcesses): Promise<void> {
       return attempt === attempts && retryAt !== undefined;
     });
   await waitsAfter(1);
-  // A request starts the pending retry at once.
+  // A request starts the pending retry immediately.
   await retried.runNow();
   await waitsAfter(2);
 

@@ -1,4 +1,7 @@
-/** Writes what 1.1 has added to a fleet: an order for a group, a limit that nobody has confirmed, verdicts and alerts. */
+/**
+ * Writes what 1.1 added to a fleet: a group reboot request, an unconfirmed limit, recheck results
+ * and alerts.
+ */
 import { until } from '../../support/processes.ts';
 import { type FleetWriter, noNeed, red } from './fleet-writer.ts';
 import { rolloutHosts } from './stored-values.ts';
@@ -26,8 +29,9 @@ export async function writeAlerts(fleet: FleetWriter): Promise<void> {
 }
 
 /**
- * Orders a reboot of a whole group, while a coordinator runs. The first host is done, the second drains, and the others
- * wait. Returns a function that ends the drain and crashes the agent, so that the next coordinator's verdict stays.
+ * Requests a reboot of a whole group while a coordinator runs. The first host is done, the second
+ * is draining, and the others are waiting. Returns a function that ends the drain and crashes the
+ * agent, so that the next coordinator's recheck result stays.
  */
 export async function beginRollout(fleet: FleetWriter): Promise<() => Promise<void>> {
   const { operator } = fleet;

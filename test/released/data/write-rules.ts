@@ -4,7 +4,10 @@ import { until } from '../../support/processes.ts';
 import { type FleetWriter, never, noNeed, red } from './fleet-writer.ts';
 
 const dayMs = 24 * 3_600_000;
-/** A host counts as down until its checks have been green for this time. Groups without it keep such hosts. */
+/**
+ * A host counts as down until its checks have passed for this long. Groups without it keep such
+ * hosts.
+ */
 const soakMs = 1;
 
 /** A condition that is not met. */

@@ -8,7 +8,10 @@ import { isPromised } from './exports.ts';
 import { publicEntries } from './packages.ts';
 import { releasedSurface, subjects } from './surface.ts';
 
-/** Exports since the last release that are made for users, such as `@lockstep/locks Mutex`. Each is promised for ever. */
+/**
+ * Public exports added since the last release, such as `@lockstep/locks Mutex`. Each must be
+ * supported forever.
+ */
 const additions: readonly string[] = [
   '@lockstep/client TracedTask',
   '@lockstep/election JobErrorContext',

@@ -149,7 +149,7 @@ export class EtcdWorld {
     });
   }
 
-  /** Returns the rights of an operator for requests to a member. */
+  /** Returns an operator's permissions for requests to a member. */
   rootAt(store: MemberStore): AuthInfo | undefined {
     const { enabled, revision } = store.auth();
     return enabled ? { user: 'root', authRevision: revision } : undefined;

@@ -1,6 +1,6 @@
 /**
- * An operator who repairs three members, and slips. There must never be a second store, and
- * `member add` or `member replace` must bring each member back with its old settings.
+ * An operator who makes mistakes while repairing three members. There must never be a split brain,
+ * and `member add` or `member replace` must bring each member back with its old settings.
  */
 import assert from 'node:assert/strict';
 import { Random } from '../../../server/src/core/base/random.ts';
@@ -13,7 +13,7 @@ import { Writer } from './writer.ts';
 const writeEveryMs = 400;
 const waitMsMax = 90_000;
 
-/** Returns how often each slip has happened. @throws Error with the latest events. */
+/** Returns how often each mistake was made. @throws Error with the latest events. */
 export function makeSlips(seed: number): Promise<Record<string, number>> {
   return new Operator(seed).run();
 }
@@ -105,7 +105,7 @@ class Operator {
     await this.#wait(10_000);
   }
 
-  /** Nothing prevents this second store. The majority must report it, and outlast a restart. */
+  /** Nothing can prevent this split brain. The majority must report it and survive a restart. */
   async #recoverUnseen(host: ServiceHost): Promise<void> {
     const { network, random } = this.#site;
     const [image, others] = [imageOf(host), this.#others(host)];
@@ -136,7 +136,9 @@ class Operator {
     this.#writer.acceptLoss();
   }
 
-  /** Leaves the slip unnoticed for a while, in which the right members may lose their power. */
+  /**
+   * Leaves the mistake unnoticed for a while, during which the legitimate members may lose power.
+   */
   async #outlast(right: readonly ServiceHost[]): Promise<void> {
     await this.#wait(7_000);
     if (this.#site.random.oneIn(2)) {

@@ -72,7 +72,7 @@ export class ServiceHost {
     this.#site.time.after(delayMs, () => clock.run(run));
   }
 
-  /** Rejects when the member has stopped by itself. */
+  /** Rejects if the member stops on its own. */
   async #run(clock: SimClock): Promise<never> {
     const { random, network, trace } = this.#site;
     const current = (): SimDisk => this.#disk;

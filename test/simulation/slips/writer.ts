@@ -6,8 +6,8 @@ const key = 'counter' as ByteString;
 const put = { key, value: key, lease: '0', prevKv: true, ignoreValue: false, ignoreLease: false };
 
 /**
- * Writes one key at every host, and judges only the answers. In one store, a write finds a higher
- * version, and gets a higher revision, than each write that was acknowledged before it began.
+ * Writes one key through every host, and checks only the responses. Without a split brain, a write
+ * finds a higher version and gets a higher revision than every write acknowledged before it began.
  */
 export class Writer {
   violation: string | undefined;

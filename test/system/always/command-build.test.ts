@@ -10,7 +10,7 @@ import { temporaryDirectory } from '../../support/processes.ts';
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const run = promisify(execFile);
 
-test("a build of the command keeps the previous build's files, which running commands may still load", async () => {
+test("a CLI build keeps the previous build's files, which running commands may still load", async () => {
   const project = temporaryDirectory();
   for (const path of ['package.json', 'packaging', 'cli/src']) {
     cpSync(join(root, path), join(project, path), { recursive: true });

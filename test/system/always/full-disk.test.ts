@@ -53,7 +53,7 @@ async function fullDisk(t: TestContext, flags: readonly string[]): Promise<void>
   while (await write(`during/${number}`)) {
     assert(++number < writesMax, 'the member keeps writing to a full disk');
   }
-  // The alarm refuses puts, but deletes go on until the log is used up.
+  // The alarm rejects puts, but deletes continue until the log is full.
   await assert.rejects(async () => {
     while (++number < writesMax) await client.delete(value.repeat(8));
   });

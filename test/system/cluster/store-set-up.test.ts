@@ -1,4 +1,7 @@
-/** `lockstep member init`, `invite` and `join`, with real members. A slip leaves nothing half done. */
+/**
+ * `lockstep member init`, `invite` and `join`, with real members. A mistake leaves nothing half
+ * done.
+ */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import {
@@ -72,7 +75,7 @@ function copySecrets(from: Host, to: Host): void {
   });
 }
 
-describe('the set-up of a store', { concurrency: 2 }, () => {
+describe("store setup", { concurrency: 2 }, () => {
   test('an invitation mentions the DNS names it lacks, and offers no revocation that could remove a voter', async (t) => {
     const [a, b, c] = [await newHost(t), await newHost(t), await newHost(t)];
     await a.memberInit(a.address, undefined, ['store.test']);
@@ -296,7 +299,7 @@ describe('the set-up of a store', { concurrency: 2 }, () => {
     assert.equal(LOCKSTEP_ENDPOINTS, `${a.address},${address}`);
   });
 
-  test('a slip gets the next step, changes nothing on its host, and costs no quorum', async (t) => {
+  test("a mistake prints the next step, changes nothing on its host, and keeps the quorum", async (t) => {
     const [a, b, other] = [await firstHost(t), await newHost(t), await firstHost(t)];
     await assertRefused(
       a,
@@ -373,7 +376,7 @@ describe('the set-up of a store', { concurrency: 2 }, () => {
     );
   });
 
-  test('init and join go on after Ctrl-C', async (t) => {
+  test("init and join can be resumed after Ctrl-C", async (t) => {
     const [a, b] = [await newHost(t), await newHost(t)];
     for (const step of ['chown', 'daemon-reload'])
       await a.interrupt(step, () => a.memberInit(a.address));

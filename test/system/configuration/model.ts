@@ -6,7 +6,7 @@ export interface Tree {
   [name: string]: unknown;
 }
 
-/** `part` has rights on the sections alone. `reader` may also read the types of the document. */
+/** `part` has permissions on the sections only. `reader` may also read the document's types. */
 export type User = 'root' | 'part' | 'reader';
 type Section = 'a' | 'b';
 

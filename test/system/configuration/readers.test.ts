@@ -1,4 +1,6 @@
-/** Running readers of settings, while rights, passwords and the store itself change under them. */
+/**
+ * Configuration readers that keep running while permissions, passwords and the store itself change.
+ */
 
 import assert from 'node:assert/strict';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';

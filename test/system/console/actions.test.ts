@@ -91,7 +91,7 @@ describe('the actions of the console', { skip: noBrowser }, () => {
     assert.equal((await hostStatus('web-1'))?.position, 1);
   });
 
-  test('orders no reboot of a host whose check has turned red since the question', async (t) => {
+  test("requests no reboot of a host that became unhealthy after the dialog opened", async (t) => {
     const page = await openAs(t, 'ada', 'fleet/web-1');
     await button(details(page), 'Reboot now…').click();
     await root.modify(keys.host('web-1'), (kv) =>

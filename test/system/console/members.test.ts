@@ -127,7 +127,7 @@ describe('the members in the console', { skip: noBrowser }, () => {
     const page = await suite.open(t, 'keys/a', { complaints, addresses: cluster.endpoints });
     await button(page, 'Edit').click();
     await replaceText(page, 'mine');
-    // The page loads its other parts by itself, in case it has to move.
+    // The page preloads its other modules in case it has to fail over.
     const files: string[] = await page.evaluate(async () =>
       (await fetch('console-files.json')).json(),
     );

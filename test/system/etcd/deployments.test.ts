@@ -194,7 +194,7 @@ async function localAddresses(): Promise<Words> {
   const ports = await freePorts(3);
   return (text) =>
     text
-      // At once, because a free port may begin with one of these.
+      // Replace in a single pass, because a free port may begin with one of these.
       .replace(/:(2379|2380|2381)\b/g, (_, port) => `:${ports[Number(port) - 2379]}`)
       .replaceAll('0.0.0.0', '127.0.0.1')
       .replaceAll('192.168.1.10', '127.0.0.2');

@@ -53,7 +53,7 @@ function checked(
   }
 }
 
-/** A client that reconnects by itself must continue its watch through every fault. */
+/** A client that reconnects automatically must continue its watch through every fault. */
 function failedWatches({ watchers }: Recording['history']): string[] {
   return watchers.flatMap(({ name, sessions }) =>
     sessions

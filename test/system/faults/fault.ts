@@ -153,7 +153,8 @@ export async function leaderAmong(members: readonly Server[]): Promise<Server | 
 }
 
 /**
- * Injects faults at the same time, and waits until the servers have recovered and the clients go on.
+ * Injects faults concurrently, and waits until the servers have recovered and the clients have
+ * resumed.
  * @returns the faults for which no server was free.
  */
 export async function injectRound<Servers extends Deployment, One extends Fault<Servers>>(

@@ -32,7 +32,7 @@ export interface LoadOptions {
 const holderCount = 3;
 /** How many revisions a compaction keeps. The small value compacts revisions that slow watchers still need. */
 const compactionDistances = [800, 800, 800, 30];
-/** The clients go on when they have had this many new writes acknowledged. */
+/** The clients count as resumed once this many new writes are acknowledged. */
 const writesToGoOn = 10;
 
 interface Caller {
@@ -161,7 +161,7 @@ export class Load<Servers extends Deployment = Deployment> implements Scene<Serv
     return recording;
   }
 
-  /** Ends all calls and watches at once. */
+  /** Ends all calls and watches immediately. */
   async close(): Promise<void> {
     this.#stopping.abort();
     await Promise.all(this.#callers.map(({ client }) => client.close({ drainMs: 0 })));

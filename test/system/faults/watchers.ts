@@ -15,7 +15,7 @@ import { everything } from './request-generator.ts';
 
 type WatchRequest = Omit<WatcherRecord, 'sessions' | 'name'>;
 
-/** In place of a member, for the sessions of a client that reconnects by itself. */
+/** Stands in for the member in the sessions of a client that reconnects automatically. */
 export const anyMember = 'any';
 
 const progressEveryMs = 500;
@@ -180,7 +180,7 @@ export class Watchers {
     await Promise.all(this.#all.map((watcher) => watcher.stop()));
   }
 
-  /** Watches with a client that reconnects by itself. Only a compaction may end a session. */
+  /** Watches with a client that reconnects automatically. Only a compaction may end a session. */
   #addSteady(name: string, client: Client, library: Library): void {
     const record = this.#options.history.watcher({ name, ...everything, prevKv: true });
     const run = async (watcher: Watcher, signal: AbortSignal): Promise<void> => {

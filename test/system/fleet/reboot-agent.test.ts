@@ -10,8 +10,8 @@ import { type RealCluster, startCluster } from '../../support/real-cluster.ts';
 type Step = 'waiting' | 'granted' | 'draining' | 'rebooting' | 'verifying';
 
 /**
- * A host whose drain and reboot commands are a script. The script logs each call and waits until {@link allow} lets it
- * exit. `reboot` changes the boot id, and turns the check red.
+ * A host whose drain and reboot commands are a script. The script logs each call and waits until
+ * {@link allow} lets it exit. `reboot` changes the boot ID and makes the check fail.
  */
 class ScriptedHost {
   readonly id: string;

@@ -119,7 +119,7 @@ export class Fleet {
     return platforms[this.#plan.platform].start(number, this.#plan.image);
   }
 
-  /** Names no statistics page, so the agents guess. */
+  /** Configures no stats page, so the agents guess. */
   async #setUpByHand(agentOptions: string | undefined): Promise<void> {
     const args = ['serve', '--listen', endpoint, '--data-dir', temporaryDirectory()];
     const executable = this.#plan.command;

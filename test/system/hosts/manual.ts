@@ -18,7 +18,7 @@ function blockOfRecipe(start: string, section = recipe): string {
   return `${block.trim()}\n`;
 }
 
-/** The judge reads the states of the servers from the socket. */
+/** The test reads the server states from the socket. */
 export const haproxyConfiguration = haproxySocket + blockOfRecipe('defaults');
 
 export const caddyConfiguration = blockOfRecipe('http://', recipeForHttp);
@@ -42,7 +42,7 @@ export async function installAgent(guest: Guest, options?: string): Promise<void
     '/etc/apt/apt.conf.d/99-lockstep',
     'Unattended-Upgrade::Automatic-Reboot "false";\n',
   );
-  // The fleet asks for the status from outside, where the command is fast.
+  // The fleet reads the status from outside, where the CLI is fast.
   const commands = codeOf(installation)[0].match(/(?<=^# )(?!lockstep reboot status).*/gm) ?? [];
   await guest.run(commands.join('\n'));
 }

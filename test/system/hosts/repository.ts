@@ -59,7 +59,7 @@ export class Repository {
     await this.#publish(fleet);
   }
 
-  /** The guests ask at once, as their agents would within an hour. */
+  /** The guests check immediately, as their agents would within an hour. */
   async #publish(fleet: Fleet): Promise<void> {
     await indexAsSecurityUpdates(this.#folder, fleet.debian.codename);
     const update = 'until apt-get -qq update; do sleep 5; done';

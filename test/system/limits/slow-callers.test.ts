@@ -21,7 +21,7 @@ const headers = `\0\0\x40\x01\x04\0\0\0\x01${'\x83\x86'.repeat(32)}`;
 
 interface Caller {
   readonly name: string;
-  /** Sent at once, before the bytes of `slowly`. */
+  /** Sent immediately, before the bytes of `slowly`. */
   readonly atOnce: string;
   readonly slowly: string;
 }

@@ -127,7 +127,7 @@ describe('lockstep lock', { concurrency: 3 }, () => {
     assert.ok(graceMs <= 800, both[0].program.stderr);
   });
 
-  test('lockstep lock kills its command at once after a pause longer than the TTL', async () => {
+  test("lockstep lock kills its command immediately after a pause longer than the TTL", async () => {
     const stopped = startLock(cluster, ['stopped', '--ttl', '4', '--', 'sh', '-c', stubborn]);
     const pid = await pidOf(stopped);
     stopped.kill('SIGSTOP');

@@ -181,7 +181,7 @@ test('closeOnSignals', async (t) => {
   });
 
   for (const flag of ['--report-on-signal', '--heapsnapshot-signal=SIGUSR2']) {
-    await t.test(`goes on at SIGUSR2 with ${flag}`, async (t) => {
+    await t.test(`keeps running on SIGUSR2 with ${flag}`, async (t) => {
       const folder = mkdtempSync(join(tmpdir(), 'lockstep-dumps-'));
       t.after(() => rmSync(folder, { recursive: true }));
       const program = `

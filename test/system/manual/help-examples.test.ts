@@ -174,7 +174,7 @@ describe('the examples of the help texts', () => {
     if (verb === 'member promote') return assert.match(stderr, /unknown member "d"/);
     // No example starts a second agent for the same host.
     if (verb === 'reboot confirm') return assert.match(stderr, /no other machine claims to be/);
-    // No example has written a token. The tests of the set-up run the command.
+    // No example has written a token. The setup tests cover this command.
     if (verb === 'reboot join') return assert.match(stderr, /expected a join token .* or a file/);
     // The cluster is younger than the time of this example.
     if (verb === 'revert' && line.includes('--at')) {

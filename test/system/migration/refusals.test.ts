@@ -14,7 +14,7 @@ test('lockstep migrate names the side that denies permission, and the flag for i
   await auth.grantRole('root', 'root');
   await auth.enable();
   const type = async (direction: '--from' | '--to', ...who: readonly string[]) => {
-    // With --user, the cluster of the command has users; otherwise the etcd has them.
+    // With --user, the CLI's own cluster has users; otherwise the etcd does.
     const [own, etcd] = who[0] === '--user' ? [closed, open] : [open, closed];
     const { exitCode, stderr } = await lockstep([
       ...['migrate', direction, etcd.proxy.address, '--endpoints', own.proxy.address],

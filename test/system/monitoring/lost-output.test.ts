@@ -1,4 +1,4 @@
-/** Long-running commands whose output cannot be written: they go on, and stop as usual. */
+/** Long-running commands whose output cannot be written keep running, and stop as usual. */
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';

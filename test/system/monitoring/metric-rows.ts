@@ -21,7 +21,7 @@ export interface Moved {
 
 type Measured = Pick<MeasuredMember, 'scrape' | 'until'>;
 
-/** The tests of lost output and of a second store change the first metrics. */
+/** The lost output and split brain tests change the first metrics. */
 export const covered = new Set(['lockstep_log_lines_lost_total', 'lockstep_other_store_members']);
 export const seen = new Set<string>();
 

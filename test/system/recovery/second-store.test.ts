@@ -44,7 +44,7 @@ test('a member that was recovered by mistake stops, and joins again after each r
   await replace();
 });
 
-test('a majority reports a second store that began unseen, and stays ready', async (t) => {
+test("a majority reports a split brain that began unnoticed, and stays ready", async (t) => {
   const cluster = await settledCluster(t);
   const [a, c] = [cluster.member(0), cluster.member(2)];
   await c.stop();
@@ -61,7 +61,7 @@ test('a majority reports a second store that began unseen, and stays ready', asy
       return code === 1 && stdout.includes('a second cluster is accepting writes');
     });
   }
-  // The second store answers first, and lists only itself.
+  // The stray cluster answers first, and lists only itself.
   const both = ['--cluster', '--endpoints', `${stray.address},${a.address}`];
   const health = await lockstep(['health', ...both]);
   assert.equal(health.code, 1);

@@ -9,7 +9,10 @@ import fc from 'fast-check';
 import { startCluster } from '../../support/contenders.ts';
 import { damage, runs } from '../../support/damage.ts';
 
-/** Each starts a recipe under a name, and returns its readers. `lists` must go on showing two entries. */
+/**
+ * Each starts a recipe under a name, and returns its readers. `lists` must keep showing two
+ * entries.
+ */
 const recipes = {
   async mutex({ client, sessions, go }) {
     for (const session of sessions) go(new Mutex(session, 'x').acquire());
@@ -61,7 +64,7 @@ for (const [name, start] of Object.entries(recipes)) {
     const sessions = await run(Promise.all([Session.open(client), Session.open(client)]));
     const over = new AbortController();
     const faults: unknown[] = [];
-    // A call may fail with an error that says why. A loop must go on.
+    // A call may fail with an error that says why. A loop must continue.
     const go = (promise) =>
       promise.catch((error) => error instanceof LockstepError || faults.push(error));
     const stays = (promise) =>

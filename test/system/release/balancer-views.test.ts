@@ -1,4 +1,4 @@
-/** What two agents make of what real HAProxy does, judged by the requests of users. */
+/** How two agents interpret a real HAProxy's behavior, checked against user requests. */
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { describe, test } from 'node:test';

@@ -30,7 +30,7 @@ interface Watching {
  */
 async function watch(t: TestContext, builder: WatchBuilder): Promise<Watching> {
   const watcher = await builder.create();
-  // The watcher may emit events at once, so no `await` may precede the listeners.
+  // The watcher may emit events immediately, so no `await` may precede the listeners.
   const events: string[] = [];
   watcher.on('put', ({ key, value }, before) => {
     events.push(`${key}=${value}${before ? ` was ${before.value}` : ''}`);

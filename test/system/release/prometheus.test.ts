@@ -49,7 +49,10 @@ const metricsOfEtcd = [
   'process_max_fds',
 ];
 
-/** These judge the computer, which other tests slow down: tests of the rules give them values instead. */
+/**
+ * These depend on the machine's speed, which other tests affect, so rule tests supply their values
+ * instead.
+ */
 const alertsOfSlowComputers = ['LockstepLeaderChanges', 'LockstepSlowDisk', 'LockstepOverloaded'];
 
 describe('Prometheus', { skip: noPrometheus }, () => {

@@ -9,7 +9,7 @@ import { http, Program } from '../../support/processes.ts';
 import { noProxies } from '../support/reverse-proxies.ts';
 import { type SitePlan, startSite, withinMs } from './web-site.ts';
 
-/** Returns the messages that a person gets. */
+/** Returns the messages that an operator receives. */
 async function startWebhook(t: TestContext, variables: Record<string, string>) {
   const [port = 0] = await freePorts(1);
   const messages: { kind: string; text: string }[] = [];
@@ -57,7 +57,7 @@ describe('web servers behind HAProxy', {
 
   for (const when of ['has died before', 'dies during the drain of another', 'is in maintenance']) {
     const isRoutine = when === 'is in maintenance';
-    test(`stop, and ${isRoutine ? 'say why' : 'a person is told'}, if one ${when}`, async (t) => {
+    test(`stop, and ${isRoutine ? 'say why' : 'an operator is notified'}, if one ${when}`, async (t) => {
       const site = await startSite(t, { size: 5 });
       const { hosts, applications, reboot, address } = site;
       await site.untilUp();

@@ -215,7 +215,7 @@ test('the client alone takes less than 1 MB with its dependency, and renews from
   }
 });
 
-test('the tarball of the root installs the command and the libraries', async () => {
+test("the root tarball installs the CLI and the libraries", async () => {
   write(project, { 'one-copy.mjs': program.replace('CLIENT', 'lockstep/client') });
   const { stdout: version } = await run('node_modules/.bin/lockstep', ['--version'], {
     cwd: project,

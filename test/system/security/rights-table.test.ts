@@ -1,4 +1,4 @@
-/** One table of calls and rights, for a member and for a gateway over the installed etcd. */
+/** One table of calls and permissions, for a member and for a gateway over the installed etcd. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { Auth, Client, op } from '@lockstep/client';
@@ -148,10 +148,10 @@ async function checkTable(t: TestContext, address = ''): Promise<void> {
   }
 }
 
-test('a member answers by the table of rights', async (t) => {
+test("a member follows the permissions table", async (t) => {
   await checkTable(t, (await startCluster(t, 1)).endpoints[0]);
 });
 
-test('a gateway over etcd answers by the table of rights', { skip: noEtcd }, async (t) => {
+test("a gateway over etcd follows the permissions table", { skip: noEtcd }, async (t) => {
   await checkTable(t, (await startGateways(t, { gateways: 1 })).endpoints[0]);
 });

@@ -16,7 +16,7 @@ import { type Answer, type Context, processIo } from '../../../cli/src/shell/ind
 import { write } from '../../support/installed-package.ts';
 import { Program, type TestLike, temporaryDirectory } from '../../support/processes.ts';
 
-/** Node complains if it collects the open file of a command that never goes on. */
+/** Node complains if it garbage-collects the open file of a command that never resumes. */
 const interrupted: unknown[] = [];
 
 export class SetUpHost implements Machine {
@@ -86,7 +86,10 @@ export class SetUpHost implements Machine {
     return memberJoin(contextWith({}, invitation), '-', this);
   }
 
-  /** Runs a command until it calls this program or verb of systemctl. As after Ctrl-C, it never goes on or cleans up. */
+  /**
+   * Runs a command until it calls this program or systemctl subcommand. As after Ctrl-C, it never
+   * resumes or cleans up.
+   */
   interrupt(step: string, command: () => Promise<unknown>): Promise<void> {
     return new Promise((reached, reject) => {
       this.#interruption = { step, reached };

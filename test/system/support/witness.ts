@@ -15,7 +15,7 @@ export const longTtl = 3_600;
 /** Works in a shell, until the end of the test removes the file. */
 export const shellWork = 'while [ -e "$WITNESS" ]; do echo first >> "$WITNESS"; sleep 0.02; done';
 
-/** Returns a program for the built packages. Its `work` goes on for a while after the signal. */
+/** Returns a program for the built packages. Its `work` continues for a while after the signal. */
 export function nodeHolder(body: string): readonly string[] {
   const source = `
     import { appendFileSync } from 'node:fs';

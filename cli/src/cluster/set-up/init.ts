@@ -82,7 +82,7 @@ async function plan(context: Context, options: InitOptions, machine: Machine): P
   );
 }
 
-/** A restored backup, or a person, may have turned authentication off. */
+/** A restored backup or an operator may have disabled authentication. */
 async function securedMembers(client: Client): Promise<readonly MemberInfo[]> {
   if ((await new Auth(client).status()).enabled) return new Members(client).list();
   throw new Error(

@@ -1,4 +1,4 @@
-/** What one host needs to run a member. It is valid as long as the cluster holds its place. */
+/** What a host needs to run a member. Valid for as long as that member is in the member list. */
 import type { Issued } from '../../certificates/certificate.ts';
 import { decodeWord, encodeWord, givenText, isLine } from '../../set-up/secret-word.ts';
 import { type Io, UsageError } from '../../shell/index.ts';
@@ -6,7 +6,7 @@ import { type Io, UsageError } from '../../shell/index.ts';
 export interface Invitation {
   /** The client address of the invited member. */
   readonly address: string;
-  /** The place in the cluster. */
+  /** The ID reserved for the invited member. */
   readonly memberId: string;
   /** The client addresses of the members. */
   readonly endpoints: readonly string[];
@@ -16,7 +16,7 @@ export interface Invitation {
   readonly login: { readonly name: string; readonly password: string };
   /** Missing if the member runs already. */
   readonly certificate?: Issued | undefined;
-  /** For a running member that gets a further name: a certificate in PEM for its existing key. */
+  /** For adding a name to a running member: a PEM certificate for its existing key. */
   readonly extendedCertificate?: string | undefined;
 }
 
@@ -26,7 +26,7 @@ export function encodeInvitation(invitation: Invitation): string {
   return encodeWord(prefix, invitation);
 }
 
-/** @returns undefined if the text is no whole invitation. */
+/** @returns undefined unless the text is a complete invitation. */
 export function decodeInvitation(text: string): Invitation | undefined {
   return decodeWord(prefix, text, isInvitation);
 }
@@ -55,7 +55,7 @@ function isInvitation({
 /** Reads the operand of `join`. @throws UsageError, which never quotes the operand. */
 export async function givenInvitation(io: Io, operand: string): Promise<Invitation> {
   const text = await givenText(io, operand, 'Invitation: ');
-  // A file may also hold the notes of invite, or its JSON.
+  // The file may also contain the notes or the JSON that `invite` printed.
   const word = /lockstep-invitation-[\w-]+/.exec(text)?.[0] ?? '';
   const invitation = decodeInvitation(text) ?? decodeInvitation(word);
   if (invitation !== undefined) return invitation;

@@ -37,7 +37,7 @@ import { encodeInvitation, type Invitation } from './invitation.ts';
 import { statusOf } from './standing.ts';
 
 interface Place {
-  /** `taken`: its member answers. `open`: it waits for a member, and has no vote. */
+  /** `taken`: the member is reachable. `open`: no member has joined yet, so it has no vote. */
   readonly state: 'taken' | 'open';
   readonly member: MemberInfo;
   readonly notes: readonly string[];
@@ -69,7 +69,7 @@ export async function invite(
   const access = await adminAccess(paths);
   if (access === undefined) throw notFirstHost(paths.admin, paths);
   const authority = await authorityIn(paths);
-  // A kept copy of the file may name only members that are gone.
+  // A saved copy of the file may list only members that no longer exist.
   const named = given.endpointsFrom === undefined ? [] : given.endpoints;
   const context = {
     ...contextOf(given, { ...access, endpoints: [...new Set([...named, ...access.endpoints])] }),
@@ -147,7 +147,10 @@ function listed({ endpoints }: Context, client: Client): Promise<readonly Member
   });
 }
 
-/** The password follows from the key of the CA, so no file keeps it, and no invitation changes it. */
+/**
+ * The password is derived from the CA key, so it is never stored and is the same in every
+ * invitation.
+ */
 async function invitedLogin(
   client: Client,
   { privateKey }: Authority,
@@ -173,7 +176,7 @@ async function placeFor(inviting: Inviting, members: readonly MemberInfo[]): Pro
   }
   const waiting = here.find(({ name }) => name === '');
   if (waiting !== undefined) return open(waiting, []);
-  // A successor that has been lost before it could vote is replaced itself.
+  // A replacement that was lost before it became a voter is replaced in turn.
   const lost = started.find(({ isLearner }) => isLearner) ?? started[0];
   if (lost === undefined) return newPlace(inviting, members);
   const { member } = await new Members(client).replace(lost.memberId, address.peer);
@@ -191,7 +194,7 @@ function open(member: MemberInfo, notes: readonly string[]): Place {
   return { state: 'open', member, notes: [...notes, secret] };
 }
 
-/** A member answers if this host reaches it, or the cluster does. */
+/** A member is reachable if either this host or the cluster can reach it. */
 async function answers({ context, client }: Inviting, member: MemberInfo): Promise<boolean> {
   if ((await statusOf(context, member)) !== undefined) return true;
   for (const end = Date.now() + linkMsMax; Date.now() < end; await sleep(500)) {
@@ -205,7 +208,7 @@ async function unreachable(client: Client): Promise<string[]> {
   return unreachable.map(({ memberId }) => memberId);
 }
 
-/** The cluster adds a member only while it reaches all that vote or are about to. */
+/** The cluster adds a member only while it can reach all current and pending voters. */
 async function newPlace(
   { client, address }: Inviting,
   members: readonly MemberInfo[],

@@ -1,4 +1,4 @@
-/** Runs the invited member on this host. Everything that can be tried is tried before a file is written. */
+/** Runs the invited member on this host. All possible checks run before any file is written. */
 import { chmod } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LockstepError, type MemberInfo, Members } from '@lockstep/client';
@@ -70,7 +70,7 @@ export async function join(given: Context, operand: string, machine: Machine): P
   };
 }
 
-/** A name passes, because only the members can tell where it leads. */
+/** Host names are accepted, because only the members know what they resolve to. */
 async function checkAddress({ host, bound }: MemberAddress): Promise<void> {
   if ((await listenFault(bound, 0))?.code !== 'EADDRNOTAVAIL') return;
   throw new Error(
@@ -155,14 +155,17 @@ async function prepare(
     await checkPorts(address, 'stop that program, or invite this host on another port (HOST:PORT)');
     await checkIsReached(address, tls);
     for (const file of files) await changes.write(file);
-    // A kept copy may have come back for root alone.
+    // A file restored from a saved copy may be readable only by root.
     await chmod(paths.ca, publicMode);
     await prepareDataDir(machine, await dataDirOf(paths));
     return changes.written;
   });
 }
 
-/** Returns the members. Takes nothing back after a failure, because the member may get its vote at any moment. */
+/**
+ * Returns the members. Doesn't roll back on failure, because the member may become a voter at any
+ * moment.
+ */
 async function untilVoting(joining: Joining, memberId: string): Promise<readonly MemberInfo[]> {
   const { context, machine, address } = joining;
   const began = Date.now();

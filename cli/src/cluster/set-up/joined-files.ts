@@ -57,7 +57,7 @@ interface Joined {
   readonly certificateFiles: readonly PlannedFile[];
 }
 
-/** Changes nothing. @throws Error if a person has written the settings. */
+/** Changes nothing. @throws Error if the settings were written by hand. */
 export async function planFiles(
   paths: Paths,
   { address, members, ca, certificateFiles }: Joined,
@@ -75,16 +75,19 @@ export async function planFiles(
   const name = nameFor(address, members, earlier);
   const endpoints = [address.client, ...others.map(({ clientAddress }) => clientAddress)];
   return [
-    // By this file, a repeated command knows the others as its own.
+    // A rerun uses this file to recognize the others as its own.
     { path: paths.ca, text: ca, mode: publicMode },
     ...certificateFiles,
     settingsFile(paths, { name, address, join }, earlier),
-    // The host takes the place of the first one.
+    // This host takes over from the cluster's first host.
     ...((await adminAccess(paths)) === undefined ? [] : [await adminFile(paths, endpoints)]),
   ];
 }
 
-/** A successor keeps the name, and so does a host that moves, because its old data has that name. Hosts from one image may share their host name. */
+/**
+ * A replacement keeps the name, as does a host that moves, because its old data has that name.
+ * Hosts built from one image may share a host name.
+ */
 function nameFor(
   { peer, client }: MemberAddress,
   members: readonly MemberInfo[],

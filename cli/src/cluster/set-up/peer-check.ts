@@ -1,4 +1,4 @@
-/** Tries the peer ports in both directions, before a member starts. */
+/** Tests the peer ports in both directions before a member starts. */
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { connect, createServer } from 'node:tls';
@@ -12,7 +12,9 @@ export interface PeerTls extends Issued {
 }
 
 const connectMsMax = 5_000;
-/** The members dial an open place every second, but an attempt that a firewall has dropped takes longer. */
+/**
+ * Members dial an invited member every second, but an attempt that a firewall drops takes longer.
+ */
 const dialMsMax = 12_000;
 
 /** @throws Error with the next step. */
@@ -32,7 +34,10 @@ export async function checkReaches(peerAddress: string, tls: PeerTls): Promise<v
   }
 }
 
-/** Listens in the place of the member until another member has dialed. @throws Error with the next step. */
+/**
+ * Listens on the member's peer port until another member connects. @throws Error with the next
+ * step.
+ */
 export async function checkIsReached({ peer, listen }: MemberAddress, tls: PeerTls): Promise<void> {
   const sockets: Socket[] = [];
   const server = createServer({ ...tls, requestCert: true });

@@ -1,12 +1,14 @@
-/** Asks the members how they are. These calls need no login. */
+/** Queries the members' status. These calls need no credentials. */
 import { LockstepError, Maintenance, type MemberInfo, type StatusResult } from '@lockstep/client';
 import { type Context, counted, withClient } from '../../shell/index.ts';
 
 const lookMsMax = 3_000;
-/** A member that has just started on a slow host is busy, and must not be called lost. */
+/** A member that has just started on a slow host is busy, and must not be reported as lost. */
 const verdictMsMax = 15_000;
 
-/** Returns undefined if nothing answers at this client address, or something that the CA has not signed. */
+/**
+ * Returns undefined unless a server with a certificate from this CA answers at the client address.
+ */
 export function statusAt(
   context: Context,
   address: string,
@@ -38,7 +40,7 @@ export interface Standing {
   readonly warnings: readonly string[];
 }
 
-/** Says what the cluster survives. A voter that does not answer counts as lost. */
+/** Returns how many failures the cluster can tolerate. An unresponsive voter counts as lost. */
 export async function standingOf(
   context: Context,
   members: readonly MemberInfo[],

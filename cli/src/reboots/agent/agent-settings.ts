@@ -14,7 +14,7 @@ import { labelsOf } from '../labels.ts';
 import { orUsageError } from '../usage-errors.ts';
 import type { AgentOptions } from './agent-options.ts';
 
-/** The options of the agent that follow from flags, with the options of its host. */
+/** The agent and host options derived from the flags. */
 export interface AgentSettings extends Omit<RecipeOptions, 'host'> {
   readonly name: string;
   readonly host: LinuxHostOptions;

@@ -26,7 +26,7 @@ export async function storeWarnings(
         'authentication is disabled, so anyone who can reach the store can run commands on this host through group checks; enable authentication or add --no-store-commands',
       ];
     } catch (error) {
-      // A store that refuses the request has users.
+      // If the store rejects the request, authentication is enabled.
       if (!(error instanceof LockstepError) || !isSilence(error)) return [];
       await pause(client.clock, retryMs, signal);
     }

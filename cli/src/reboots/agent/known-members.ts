@@ -1,4 +1,7 @@
-/** The addresses of the store's members, which an agent keeps in its state directory. They outlive a lost member. */
+/**
+ * The member addresses that an agent saves in its state directory, so that it survives the loss of
+ * a member.
+ */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -22,7 +25,7 @@ export function withKnownMembers(
     if (String(known.configured) !== String(configured)) return configured;
     return [...new Set([...configured, ...known.members.filter(isEndpoint)])];
   } catch {
-    // The agent writes the file anew when it reaches the store.
+    // The agent rewrites the file when it reaches the store.
     return configured;
   }
 }

@@ -1,4 +1,4 @@
-/** Keeps the settings of GRUB in line with the option `--trial-boot`. */
+/** Keeps the GRUB settings in sync with `--trial-boot`. */
 import { existsSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -17,11 +17,11 @@ export async function followTrialOption(
   { isWanted, directory }: { readonly isWanted: boolean; readonly directory: string },
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  // A second agent, as in a rehearsal, must not switch off the trials of the service.
+  // A second agent, as in a rehearsal, must not disable the service's trial boots.
   const mark = join(directory, 'trial-boot');
   if (!isWanted && !existsSync(mark)) return undefined;
   const system = { root: '/', env: { ...env }, signal };
-  // The package of a kernel writes the same files.
+  // Kernel packages write the same files.
   const isInstalling = async (): Promise<boolean> =>
     (await new LinuxHost(system).obstacle(signal))?.cause === 'installing';
   if (!isWanted || !(await areTrialsOn('/')))

@@ -59,7 +59,7 @@ lockstep reboot serve --listen 0.0.0.0:3333 --notify https://chat.example/hooks/
   },
 });
 
-/** A URL in a file stays out of the list of processes. */
+/** Reading the URL from a file keeps it out of the process list. */
 async function webhookIn(given: string): Promise<string> {
   return given.startsWith('/') ? String(await readGivenFile(given, '--notify')).trim() : given;
 }

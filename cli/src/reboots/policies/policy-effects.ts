@@ -1,4 +1,4 @@
-/** Holds changes of policies against the fleet as it is, before they are written. */
+/** Previews a policy change against the current fleet before it is written. */
 
 import { nearest } from '@lockstep/client/protocol';
 import type { PolicyOptions, PolicyPreview } from '@lockstep/reboot-coordinator';
@@ -15,7 +15,8 @@ const holdBackMs = 5 * 60_000;
 const atOnce: PolicyOptions = { holdBackMs: 0 };
 
 /**
- * Asks on a terminal whether to write a change that lets more hosts go down, or may have a misspelt group. Elsewhere, warns.
+ * On a terminal, asks for confirmation if a change lets more hosts go down or the group may be
+ * misspelled. Otherwise, warns.
  * @returns how to write the change; undefined if it must not be written.
  */
 export async function agreed(
@@ -65,7 +66,7 @@ export function warnIfUnconfirmed(
   );
 }
 
-/** Prints the command that restores the limits, while a change that was written without a question is held back. */
+/** Prints the command that restores the limits while an unconfirmed change is still delayed. */
 export function warnHowToTakeBack(io: Io, policy: FleetPolicy, group?: string): void {
   const { past } = policy;
   if (past === undefined) return;
@@ -101,7 +102,7 @@ function effectLines(
     ({ what, hosts, before, after }) =>
       `${after} of ${hosts} hosts in ${what} may be down at the same time (previously ${before})`,
   );
-  // rack-2 is no slip for rack-1.
+  // rack-2 is not a typo for rack-1.
   const letters = (name: string): string => name.replace(/\d+/g, '');
   const others = status.groups
     .filter(({ name, hosts }) => hosts > 0 && letters(name) !== letters(group ?? ''))
@@ -113,7 +114,7 @@ function effectLines(
   return lines.map(printableText);
 }
 
-/** Returns which waiting hosts would go, and when. */
+/** Lists which waiting hosts would reboot, and when. */
 export function previewLines(preview: PolicyPreview<object>, group?: string): string[] {
   const { status, next } = preview;
   const waiting = status.hosts.filter(

@@ -19,7 +19,7 @@ import { isSameStore, type Token } from './token.ts';
 export interface AgentFiles {
   readonly files: readonly PlannedFile[];
   readonly options: AgentOptions;
-  /** The options of an earlier `join`, if these files have other ones. */
+  /** The options from an earlier `join`, if they differ from the new ones. */
   readonly replaced: string | undefined;
 }
 
@@ -27,8 +27,8 @@ export interface AgentFiles {
 const inherited = /^(LOCKSTEP_(CERT|KEY)|(HTTPS?|NO)_PROXY|(https?|no)_proxy)$/;
 
 /**
- * Changes nothing. Keeps variables that a person has added.
- * @throws Error if the host has settings that `join` has not written, or for another store.
+ * Changes nothing. Keeps variables that were added by hand.
+ * @throws Error if the host has settings that `join` didn't write, or that are for another store.
  */
 export async function planAgentFiles(
   { childEnv }: Context,
@@ -100,7 +100,7 @@ function optionsIn(words: readonly string[], { agentState }: Paths): AgentOption
     command.parse(['--state-dir', agentState, ...words], { from: 'user' });
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
-    // The words may be the rest of a token that a line break has cut.
+    // The extra arguments may be the rest of a token that was split by a line break.
     const isExcess = error.code === 'commander.excessArguments';
     const why = isExcess ? 'unexpected argument' : error.message.replace(/^error: /, '');
     throw new UsageError(`invalid agent options: ${why}`);

@@ -1,4 +1,4 @@
-/** Sets up a fleet: the store unless there is one, the group, the webhook, and the user of the agents. */
+/** Sets up a fleet: the store (unless one exists), the group, the webhook and the agents' user. */
 
 import { randomBytes } from 'node:crypto';
 import { Auth, type Client, LockstepError, Members } from '@lockstep/client';
@@ -60,7 +60,7 @@ interface Found {
   readonly hasUsers: boolean;
   readonly hasAgentsUser: boolean;
   readonly groups: readonly string[];
-  /** The statistics pages of the group. */
+  /** The group's stats pages. */
   readonly pages: readonly string[];
   readonly webhooks: readonly string[];
 }
@@ -84,7 +84,7 @@ export async function init(
   const { member, group } = plan;
   const context = member === undefined ? given : contextOf(given, member.access);
   const isNew = member !== undefined && !member.hasData;
-  // The webhook is tried before a new store is made.
+  // Test the webhook before creating a new store.
   if (isNew && options.dryRun !== true) await checkWebhook(plan, newStore);
   if (options.dryRun === true) {
     const found = isNew ? newStore : await withClient(context, (client) => inspect(client, plan));
@@ -114,7 +114,7 @@ export async function init(
   });
 }
 
-/** The mark of the file records that the store has got a fleet. */
+/** The file's marker line records that the store has a fleet. */
 async function fleetAdminFile(
   { paths }: Machine,
   { access }: OwnMember,
@@ -128,7 +128,7 @@ async function planOf(context: Context, options: InitOptions, machine: Machine):
   const { notify, address, dryRun } = options;
   if (typeof notify === 'string') webhookUrl(notify);
   for (const page of options.balancer ?? []) orUsageError(() => pageUrl(page), '--balancer');
-  // The shell may have read the file of the administrator.
+  // The shell may have sourced the admin file.
   const hasStore =
     context.endpointsFrom !== undefined && !(await isOwnMember(machine.paths, context.endpoints));
   if (hasStore && address !== undefined)
@@ -163,7 +163,10 @@ async function planOf(context: Context, options: InitOptions, machine: Machine):
   return { options, machine, group, member, earlier, past };
 }
 
-/** The token is a secret, so a person may have deleted it. The files of the administrator and the agent tell, too. */
+/**
+ * The token is a secret, so an operator may have deleted it. The admin and agent files are evidence
+ * too.
+ */
 async function pastOf(
   paths: Paths,
   { member, earlier }: Pick<Plan, 'member' | 'earlier'>,
@@ -222,7 +225,8 @@ async function inspect(client: Client, { earlier, options, group, machine }: Pla
 /** Returns whether the store has lost the fleet of an earlier `init`, whose agents may still run. */
 function hasLostFleet({ past }: Plan, { groups, hasAgentsUser }: Found): boolean {
   if (past === undefined) return false;
-  // A person or a script may have declared a group since the loss, but only init makes the user.
+  // An operator or a script may have declared a group since the loss, but only init creates the
+  // user.
   return groups.length === 0 || (past.hadLogin && !hasAgentsUser);
 }
 
@@ -236,7 +240,10 @@ function newWebhook({ options: { notify } }: Plan, { webhooks }: Found): string 
     : undefined;
 }
 
-/** @throws Error if nobody would be told, another webhook would be replaced, or the new one does not work. */
+/**
+ * @throws Error if nobody would be notified, another webhook would be replaced, or the new one
+ * doesn't work.
+ */
 async function checkWebhook(plan: Plan, found: Found): Promise<void> {
   const { options, earlier, past } = plan;
   const isNewFleet = past === undefined || hasLostFleet(plan, found);
@@ -277,7 +284,7 @@ async function tokenOf(
   };
 }
 
-/** Keeps a password that works, because a change ends the logins of the agents. */
+/** Keeps a working password, because changing it would log the agents out. */
 async function setLogin(context: Context, client: Client, token: Token): Promise<void> {
   if (token.login === undefined) return;
   const { name, password } = token.login;
@@ -332,7 +339,7 @@ interface Outcome {
   readonly token: Token;
   readonly text: string;
   readonly written: readonly string[];
-  /** The warnings about the statistics pages. */
+  /** Warnings about the stats pages. */
   readonly ofPages: readonly string[];
 }
 

@@ -1,4 +1,4 @@
-/** Adds this host to a fleet. Everything that can be tried is tried before a file is written. */
+/** Adds this host to a fleet. All possible checks run before any file is written. */
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Client, LockstepError } from '@lockstep/client';
@@ -65,11 +65,11 @@ interface Joining {
   readonly settings: AgentSettings;
 }
 
-/** A script of the first boot may have started the service a moment ago. */
+/** A first-boot script may have just started the service. */
 const serviceMsMax = 10_000;
-/** The time for the agent to start and register, on top of the soak time. */
+/** The time for the agent to start and register, on top of the soak period. */
 const startMsMax = 90_000;
-/** `join` does not wait for the end of a longer soak time. */
+/** `join` doesn't wait out a soak period longer than this. */
 const soakMsMax = 120_000;
 const lookMs = 1_000;
 const never = new AbortController().signal;
@@ -120,7 +120,10 @@ export async function join(
   });
 }
 
-/** @throws Error if the URL does not answer or names another host, or the port for balancers is taken. */
+/**
+ * @throws Error if the URL doesn't respond or names another host, or the health check port is in
+ * use.
+ */
 async function checkService(
   { host: options }: AgentSettings,
   { triesPort }: { readonly triesPort: boolean },
@@ -154,7 +157,10 @@ function systemOf({ io }: Context): Parameters<typeof whyNoTrials>[0] {
   return { root: '/', env: { ...io.env }, signal: never };
 }
 
-/** @throws Error if the host cannot boot on trial, or lacks the program for its updates. */
+/**
+ * @throws Error if the host doesn't support trial boots, or lacks the program that installs its
+ * updates.
+ */
 async function checkPrograms({ host }: AgentSettings, context: Context): Promise<void> {
   const why = host.trialBoot ? await whyNoTrials(systemOf(context)) : undefined;
   if (why !== undefined)
@@ -302,7 +308,7 @@ async function answerOf(
   };
 }
 
-/** Says what the balancer still lacks. */
+/** Explains what still has to be configured on the load balancer. */
 function missingLines(
   { unknownNeed, unfit }: HostStatus,
   { host }: AgentSettings,

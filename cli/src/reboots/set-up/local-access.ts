@@ -1,4 +1,4 @@
-/** Lets the verbs of `reboot` work without options on a host that `init` or `join` has set up. */
+/** Lets `reboot` commands work without options on a host that `init` or `join` has set up. */
 import { existsSync, readFileSync } from 'node:fs';
 import { type Paths, pathsBelow } from '../../set-up/paths.ts';
 import { markIn, variablesIn } from '../../set-up/settings-file.ts';
@@ -10,7 +10,10 @@ export interface LocalAccess {
   readonly variables: Readonly<Record<string, string>>;
 }
 
-/** Returns the variables of the administrator, or else of the agent. @throws UsageError if only root can read them. */
+/**
+ * Returns the admin's environment variables, or else the agent's. @throws UsageError if only root
+ * can read them.
+ */
 export function localAccess(paths: Paths = pathsBelow('/')): LocalAccess | undefined {
   const files = [
     { path: paths.admin, sign: paths.dropIn },

@@ -12,7 +12,7 @@ export function encodeToken(token: Token): string {
   return encodeWord(tokenPrefix, token);
 }
 
-/** @returns undefined if the text is no whole token. */
+/** @returns undefined unless the text is a complete token. */
 export function decodeToken(text: string): Token | undefined {
   return decodeWord(tokenPrefix, text, isToken);
 }
@@ -22,7 +22,7 @@ function isToken({ endpoints, group, ca = '', login }: Token): boolean {
   return endpoints.length > 0 && typeof ca === 'string' && lines.every(isLine);
 }
 
-/** Members may have come and gone, so the CA tells more than the addresses. */
+/** Members come and go, so the CA identifies a store better than its addresses do. */
 export function isSameStore(one: Access, other: Access): boolean {
   if (one.ca !== undefined && one.ca === other.ca) return true;
   return one.endpoints.some((endpoint) => other.endpoints.includes(endpoint));

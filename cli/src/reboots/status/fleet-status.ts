@@ -150,7 +150,7 @@ function jsonOf(status: FleetStatus, shown: Shown): JsonStatus {
   return { at: status.at, host, group };
 }
 
-/** Returns the status of the selected group or host only, with what blocks the whole fleet. */
+/** Returns the status of the selected group or host only, plus any fleet-wide wait reasons. */
 function filtered(all: FleetStatus, { group, host, labels }: Shown): FleetStatus {
   const status = labels === undefined ? all : withLabels(all, labels);
   if (host !== undefined) {
@@ -195,7 +195,10 @@ const downHead = ['group', 'down', 'why'];
 const unknownHead = ['group', 'unknown', 'why'];
 const refusedHead = ['group', 'refused', 'why'];
 
-/** Returns a table of the groups, and tables of holders, waiting hosts, hosts that are down or cannot tell, and refused machines, if any. */
+/**
+ * Returns a table of the groups, plus tables of any slot holders, waiting hosts, hosts that are
+ * down or can't tell whether they need a reboot, and refused machines.
+ */
 function statusTables(status: FleetStatus): Table[] {
   const { at, groups, hosts, blocks } = status;
   const holders = hosts.filter(({ grant }) => grant !== undefined);

@@ -43,7 +43,7 @@ test('only hosts that wait for the reason of their group refer to it', () => {
   );
 });
 
-test('a host that failed, or that waits with a red check, has the reason in its line', () => {
+test("a host that failed, or that waits with a failing check, has the reason in its line", () => {
   const host = { group: 'web', via: 'fleetlock', since: now };
   const failure = { at: now, reason: 'it runs v1 instead of v2' };
   const request = { at: now, reason: 'kernel', isAsking: true };

@@ -89,7 +89,8 @@ function fleetLines(status: FleetStatus, { colours }: StatusView): string[] {
     lines.push('  no groups are declared; to set up a fleet, run: lockstep reboot init');
   }
   const undelivered = problems.filter(({ kind }) => kind === 'undelivered').map(problemText);
-  // A block that is not part of an incident needs no attention, so it comes last and without color.
+  // A blocked version that is not part of an incident needs no attention, so it comes last and
+  // without color.
   const isDormant = ({ version }: FleetStatus['blocks'][number]): boolean =>
     version !== undefined && !status.incidents?.some((one) => one.version === version);
   const inEffect = versionBlocks.filter((block) => !isDormant(block));
@@ -117,7 +118,7 @@ function groupLines(
   const parts = [
     `${group.taken} of ${group.slots} slots in use${notUp > 0 ? ` (${notUp} by hosts that are not up)` : ''}`,
     counted(group.hosts, 'host'),
-    // The line of the closed window follows.
+    // A separate line describes the closed window.
     group.opening?.isOpen === false ? 'closed' : openingText(group, at),
     ...(group.isBreakerOpen ? [colours.red('halted')] : []),
     ...(firstOf(group.problems, 'stands-still')?.needsPerson
@@ -146,7 +147,7 @@ function groupLines(
         const reasons = own.map((block) => reasonText(block, at));
         const red = firstOf(host.problems, 'red');
         if (red !== undefined) reasons.unshift(red.why);
-        // An ordered host does not wait for a window.
+        // A manual reboot does not wait for a window.
         if ((host.whyNot ?? []).length > own.length) reasons.push('see above');
         const place = host.position === undefined ? '-' : `${host.position}.`;
         const since = roundedDuration(at - host.since);

@@ -21,21 +21,24 @@ const attemptsMax = 50;
 type Writes = readonly Operation<{ readonly revision: number }>[];
 
 /**
- * Writes a plan, as long as no other client has changed a key that the plan has compared, or that it would delete. So of two
- * changes at once, at most one succeeds.
+ * Applies a plan unless another client has changed a key that the plan compared or would delete. If
+ * two edits race, at most one succeeds.
  */
 export class GuardedWrite {
-  /** The revisions of the transactions that are done. */
+  /** The revisions of the committed transactions. */
   readonly revisions: number[] = [];
-  /** The number of keys that they have written. */
+  /** The number of keys written so far. */
   written = 0;
   readonly #client: Client;
   readonly #plan: Plan;
   /** The revision that each key of the plan must have; 0 if it must not exist. */
   readonly #expected: Map<ByteString, number>;
-  /** No key that matters has changed until this revision. */
+  /** No relevant key has changed up to this revision. */
   #revision: number;
-  /** Keys that do not matter and have changed, such as those of locks. The conditions leave out the gaps around them. */
+  /**
+   * Unrelated keys that have changed, such as lock keys. Range conditions skip the gaps that
+   * contain them.
+   */
   readonly #busy = new Set<ByteString>();
 
   constructor(client: Client, plan: Plan) {
@@ -47,7 +50,7 @@ export class GuardedWrite {
       this.#expected.set(bytesFromArray(key), modRevision);
   }
 
-  /** @throws Error that names the keys that have changed; any error of a write. */
+  /** @throws Error listing the keys that have changed, or any write error. */
   async run(signal?: AbortSignal): Promise<void> {
     // The condition for a range does not notice deletions.
     await this.#verify(0);
@@ -66,7 +69,7 @@ export class GuardedWrite {
     }
   }
 
-  /** Says how much was written before an error of {@link run}. */
+  /** Describes how much was written before {@link run} failed. */
   progress(error: unknown): string {
     const { length } = this.#plan.changes;
     const count = `${this.written} of ${length} ${length === 1 ? 'key was' : 'keys were'} written`;
@@ -97,7 +100,8 @@ export class GuardedWrite {
       const own = reply.succeeded ? reply.results[0]?.revision : undefined;
       return { isWritten: reply.succeeded, revision: own ?? reply.header.revision };
     } catch (error) {
-      // The response was lost. The store keeps that of a failed transaction, but not one with so many results.
+      // The response was lost. The store retains a failed transaction's response, but not one with
+      // this many results.
       const [first] = changes;
       if (
         !(error instanceof EvictedReplyError) ||
@@ -111,7 +115,7 @@ export class GuardedWrite {
     }
   }
 
-  /** Returns the conditions that no key of the ranges is newer, and as many for single keys as fit beside them. */
+  /** Returns range conditions that detect newer keys, plus as many single-key conditions as fit. */
   #conditions(changes: readonly Change[]): Compare[] {
     const most = this.#plan.room.txnOperationsMax;
     const conditions = this.#plan.comparison.selectors
@@ -122,7 +126,7 @@ export class GuardedWrite {
       .slice(0, Math.min(rangesMax, most))
       .map(({ range }) => compare.modRevision(range, '<', this.#revision + 1));
     const large = isLarge(changes, this.#plan.room);
-    // A range covers the keys that do not exist, so these come last.
+    // New keys come last, because the range conditions already cover them.
     const own = changes
       .toSorted((one, other) => Number(one.type === 'add') - Number(other.type === 'add'))
       .map(({ key }) => bytesFromArray(key));
@@ -137,7 +141,7 @@ export class GuardedWrite {
     return conditions;
   }
 
-  /** Returns true for the key of a shape that may give a type to a key of the plan. */
+  /** Returns true if the key holds a shape that may define the type of a key in the plan. */
   #typesAChange(key: ByteString): boolean {
     const folder = describedFolder(key);
     return (
@@ -146,7 +150,10 @@ export class GuardedWrite {
     );
   }
 
-  /** Returns the other keys that have changed until a revision; 0 is the current one. @throws Error if one matters. */
+  /**
+   * Returns the unrelated keys that changed up to `revision` (0 means now).
+   * @throws Error if a relevant key changed.
+   */
   async #verify(revision: number): Promise<ByteString[]> {
     const { selectors, includes } = this.#plan.comparison;
     const at = { revision };
@@ -183,7 +190,7 @@ export class GuardedWrite {
   }
 }
 
-/** Returns the whole folder; or, if it has busy keys, the ranges of its own keys between these. */
+/** Returns the whole folder or, if it contains busy keys, the runs of planned keys between them. */
 function quietRanges(
   prefix: string,
   own: ReadonlyMap<ByteString, unknown>,

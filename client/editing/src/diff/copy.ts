@@ -24,11 +24,14 @@ export interface CopyRequest {
   readonly renames: boolean;
   /** Delete the keys of `to` that `from` does not have. */
   readonly deletes: boolean;
-  /** Called with a sentence for each thing that is left out. */
+  /** Called with a message for each item that is skipped. */
   note(sentence: string): void;
 }
 
-/** Compares keys with what they are after a copy or a rename, in which values keep their types and a folder its schema. */
+/**
+ * Compares the current keys with the result of a copy or rename, which preserves value types and
+ * folder schemas.
+ */
 export async function copyComparison(client: Client, request: CopyRequest): Promise<Comparison> {
   const { from, to, exact, renames, deletes, note } = request;
   if (exact && to.endsWith('/') && !from.endsWith('/')) {
@@ -56,7 +59,7 @@ export async function copyComparison(client: Client, request: CopyRequest): Prom
     includes: ({ type, current, target }) => {
       if (type === 'delete')
         return current.lease === noLease && (deletes || isSource(current.keyBytes));
-      // The key of a process would stay for ever without its lease.
+      // Without its lease, a process's key would never be deleted.
       if (target.lease !== noLease)
         note(
           `skipped ${printableText(from)}${printable(target.key.subarray(bytesOfText(to).length))} because it has a lease`,
@@ -80,7 +83,7 @@ export async function copyComparison(client: Client, request: CopyRequest): Prom
   };
   const [origin, now] = [await folderAt(selectorOf(from)), await folderAt(selectorOf(to))];
   if (deletes && origin.entries.size === 0) {
-    // Reports a source without any key.
+    // Throws if the source has no keys.
     await source.pairs().next();
     throw new Error(
       `${printableText(from)} has no values, so all keys under ${printableText(to)} would be deleted`,
@@ -111,7 +114,10 @@ function copied(origin: Folder, now: Folder, { to, exact, deletes }: CopyRequest
   return { entries: merged(now.entries, origin.entries), forms };
 }
 
-/** Returns the schemas that move with a folder, by their keys. The keys that a target has already may need another one. */
+/**
+ * Returns the schemas that move with a folder, by key. Keys that already exist in the target may
+ * need a different schema.
+ */
 async function schemasAfter(
   client: Client,
   { from, to, renames, note }: CopyRequest,

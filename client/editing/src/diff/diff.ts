@@ -4,13 +4,13 @@ import { type ByteString, bytesFromArray } from '@lockstep/client/protocol';
 import { bytesOfText, compareBytes } from '../bytes.ts';
 import { textOf } from '../printable.ts';
 
-/** A key with the value that it should have. */
+/** A key and its desired value. */
 export interface TargetPair {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
 }
 
-/** The state that a range of keys should have. */
+/** The desired state of a key range. */
 export interface Target<Pair extends TargetPair = TargetPair> {
   /** Yields the pairs in byte order of their keys. */
   pairs(): AsyncIterable<Pair>;
@@ -34,7 +34,7 @@ export interface Change {
   readonly bytes: number;
   /** The size of the write in a request, with its quotes and escapes. */
   readonly wireBytes: number;
-  /** The value of a shape between two transactions, which the target does not have. */
+  /** A shape's temporary value between two transactions. It is not part of the target. */
   readonly interim?: Uint8Array;
 }
 
@@ -54,48 +54,53 @@ export function overlap(from: string, to: string, exact: boolean): boolean {
 }
 
 export interface Comparison<Pair extends TargetPair = TargetPair> {
-  /** Without overlaps. */
+  /** The ranges must not overlap. */
   readonly selectors: readonly Range[];
   readonly target: Target<Pair>;
   /** The revision of the keys from which the target was made. Default: the current one. */
   readonly revision?: number | undefined;
-  /** True if another indent is no difference while all values, types and places are equal. */
+  /**
+   * True to ignore a change in indentation as long as all values, types and positions are the same.
+   */
   readonly ignoresForm?: boolean | undefined;
-  /** What the differences of shapes mean for people. */
+  /** A human-readable summary of the changes to shapes. */
   readonly retyped?: readonly Retyped[] | undefined;
   /** Selects the differences to show and write. */
   includes(difference: Difference<Pair>): boolean;
 }
 
-/** A key that is read as another type afterwards, or a folder that is written to a file in another form. */
+/** A key whose type changes, or a folder whose exported file will be formatted differently. */
 export interface Retyped {
   readonly key: string;
   /** For example `text to number`. */
   readonly how: string;
-  /** True for a key that is not among the changes, because its text stays. */
+  /** True if the key's text is unchanged, so it is not listed among the changes. */
   readonly keepsText: boolean;
 }
 
-/** What a write must find unchanged. */
+/** The state that must be unchanged for a write to go ahead. */
 export interface Compared {
   revision: number;
   /** The revisions of the keys that have their target value already. */
   readonly kept: Map<ByteString, number>;
 }
 
-/** The differences that were shown, and that a write must still find. */
+/** The differences shown to the user, which must still be accurate when they are written. */
 export interface Plan extends Compared {
   readonly comparison: Comparison;
-  /** With those of shapes, which people see only as {@link retyped}. */
+  /** Includes changes to shapes, which users see only as {@link retyped}. */
   readonly changes: readonly Change[];
   readonly retyped: readonly Retyped[];
   readonly transactions: readonly (readonly Change[])[];
   readonly room: Room;
-  /** Another object once the store was replaced, so that its revisions mean nothing. */
+  /**
+   * Identifies the store's history. It changes if the store is replaced, which invalidates the
+   * revisions.
+   */
   readonly history: object | undefined;
 }
 
-/** What one request to a store can hold. */
+/** The store's limits for a single request. */
 export interface Room {
   readonly requestBytesMax: number;
   readonly txnOperationsMax: number;
@@ -108,8 +113,8 @@ export function inKeyOrder(selectors: readonly Range[]): Range[] {
 }
 
 /**
- * Returns a function that tells the records of running programs, which a change of the selected
- * keys must leave alone. It must get the pairs in the order of their keys.
+ * Returns a predicate that recognizes running programs' state records, which edits must leave
+ * alone. Call it in key order.
  */
 export function recordsAmong(selectors: readonly Range[]): (pair: TargetPair) => boolean {
   const filters = selectors.map((range) => ({ range, isRecord: recordFilter(startOf(range)) }));
@@ -141,7 +146,7 @@ export async function* differencesOf<Pair extends TargetPair>(
   }
 }
 
-/** Reads ranges at one revision, and notes it if it was 0. */
+/** Reads ranges at a single revision. Revision 0 is replaced with the revision actually read. */
 export async function* scanAll(
   client: Client,
   selectors: readonly Range[],
@@ -192,7 +197,10 @@ export async function* sideBySide<Left, Right extends TargetPair>(
   }
 }
 
-/** Returns a comparison in which some keys, also outside its ranges, have these values. Undefined deletes a key. */
+/**
+ * Returns a comparison with the given target values, even for keys outside its ranges. Undefined
+ * deletes a key.
+ */
 export function withValues<Pair extends TargetPair>(
   comparison: Comparison<Pair>,
   values: ReadonlyMap<string, string | undefined>,

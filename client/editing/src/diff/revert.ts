@@ -54,17 +54,20 @@ export interface RevertRequest {
   readonly selector: Range;
   /** A revision or a time. */
   readonly moment: number | Date;
-  /** Undo only what was changed from the moment until this revision. */
+  /** Undo only the changes between `moment` and this revision. */
   readonly until?: number | undefined;
-  /** Selects the revisions of the change, if others lie between them. */
+  /** Selects the change's own revisions when other writes are interleaved with them. */
   readonly isOwn?: ((revision: number) => boolean) | undefined;
-  /** Whether to reset the known keys if the store no longer knows all. */
+  /** Whether to revert the known keys even if the history of others is gone. */
   readonly isPartial: boolean;
-  /** Called with a sentence for each key that stays as it is, may be missing, or may lose its type. */
+  /**
+   * Called with a message for each key that is left unchanged, may be missing, or may lose its
+   * type.
+   */
   note(sentence: string): void;
 }
 
-/** The store no longer knows all keys of a moment. */
+/** The store no longer has the full history for the requested point in time. */
 export class ForgottenError extends Error {}
 
 /** Compares keys with their values and types at an earlier moment. */
@@ -132,14 +135,14 @@ export async function revertComparison(
   );
 }
 
-/** Adds entries to the earlier ones, at the places that they have now. */
+/** Adds the kept entries to the earlier ones, in their current positions. */
 function withStaying(earlier: Entries, staying: Entries, now: Entries): Entries {
   if (staying.size === 0) return earlier;
   const places = [...now.keys()].flatMap((name) => staying.get(name) ?? earlier.get(name) ?? []);
   return merged(byName(places), earlier);
 }
 
-/** Returns the present content without what changed from `before` to `after`. */
+/** Returns the current content with the change from `before` to `after` undone. */
 function withoutChange(
   before: Folder,
   after: Folder,
@@ -175,7 +178,7 @@ function withoutChange(
   return { entries, forms };
 }
 
-/** Returns the earlier values of those schemas of a folder that a change has written. */
+/** Returns the previous values of the folder's schemas that a change wrote. */
 async function schemasToUndo(
   client: Client,
   request: RevertRequest,
@@ -209,7 +212,7 @@ interface State {
   readonly folder: Folder;
 }
 
-/** Returns the pairs with the type after each value, so that another type is a difference. */
+/** Appends the type to each value, so that a type change shows up as a difference. */
 function withTypes({ keys, folder }: State): Pairs {
   return {
     async *pairs() {
@@ -237,7 +240,7 @@ async function keysOfOthers(client: Client, request: RevertRequest): Promise<Set
   return keys;
 }
 
-/** Yields the events from the first to the last revision of a change, the latest first. */
+/** Yields the events within a change's revision range, newest first. */
 async function* eventsOfChange(
   client: Client,
   { selector, moment, until = 0 }: RevertRequest,
@@ -321,7 +324,7 @@ class PastKeys implements Target<StoredPair> {
     );
   }
 
-  /** Reads the entries. A forgotten shape is replaced by its oldest known version. */
+  /** Reads the entries. If a shape's history is gone, its oldest known version is used. */
   async state(): Promise<State> {
     const { selector } = this.#request;
     const values = new Map(await settingsAmong(this.pairs(), selector));
@@ -374,7 +377,7 @@ class PastKeys implements Target<StoredPair> {
     }
     if (type === 'delete') return !this.hasForgotten(current.keyBytes);
     if (type === 'change' || target.lease === noLease) return true;
-    // Without its lease, the key of a process that has ended would stay for ever.
+    // Without its lease, an exited process's key would never be deleted.
     this.#request.note(
       `skipped ${printable(target.key)}, which was attached to lease ${target.lease}`,
     );

@@ -16,11 +16,13 @@ interface Source {
   readonly selector: WatchSelector;
   /** 0 for the current revision. */
   readonly revision: number;
-  /** The start of each key, and what replaces it in the target. The range must then have keys. */
+  /**
+   * A key prefix and its replacement in the target. If this is set, the range must not be empty.
+   */
   readonly moved?: { readonly from: string; readonly to: string };
 }
 
-/** The keys of a range as they were at a revision, also below another prefix. */
+/** A key range as of a revision, optionally moved to another prefix. */
 export class StoredKeys implements Target<StoredPair> {
   readonly #client: Client;
   readonly #selector: WatchSelector;

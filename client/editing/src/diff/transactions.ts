@@ -1,4 +1,4 @@
-/** Divides changes into transactions that the store takes. */
+/** Splits changes into transactions that fit the store's limits. */
 
 import {
   type Client,
@@ -14,7 +14,10 @@ import { ShapeSteps } from '../entries/shape-steps.ts';
 import { printable } from '../printable.ts';
 import { type Change, type Difference, isOfShape, type Plan, type Room } from './diff.ts';
 
-/** For a server that does not tell its limits. It may be a gateway, which adds operations. */
+/**
+ * For a server that doesn't report its limits. It may be a gateway, which adds operations of its
+ * own.
+ */
 const usualRoom: Room = { requestBytesMax: limits.requestBytesMax, txnOperationsMax: 120 };
 /** The conditions of a large transaction may take six times their size in a request. */
 const largeBytesMax = limits.frameBytesMax - 256 * 1024;
@@ -23,7 +26,7 @@ export async function roomAt(client: Client): Promise<Room> {
   return (await limitsOf(client)) ?? usualRoom;
 }
 
-/** Leaves room for the conditions of other keys. */
+/** Reserves space for conditions on other keys. */
 export function guardedBytesMax({ requestBytesMax }: Room): number {
   return requestBytesMax - Math.min(64 * 1024, requestBytesMax / 8);
 }
@@ -33,7 +36,9 @@ export function valueBytesMax(key: Uint8Array, { requestBytesMax }: Room): numbe
   return requestBytesMax - sizeOf([{ key, bytes: 0 }]);
 }
 
-/** A key is in its condition and in its write, and a range of its folder in another condition. */
+/**
+ * Each key counts three times: for its condition, its write, and the range condition on its folder.
+ */
 export function sizeOf(changes: readonly Pick<Change, 'key' | 'bytes'>[]): number {
   return changes.reduce((sum, { key, bytes }) => sum + 3 * key.length + bytes, 0);
 }
@@ -43,7 +48,7 @@ export function isLarge(changes: readonly Change[], room: Room): boolean {
 }
 
 /**
- * Divides changes into as few transactions as the store takes.
+ * Splits changes into as few transactions as the store's limits allow.
  * @throws Error if a value is too large.
  */
 export async function transactionsFor(
@@ -93,7 +98,7 @@ function refuseTooLarge({ key, bytes }: Change, room: Room): void {
 const divideDocument =
   'this key lists every name in the file, so import each section separately into its own folder';
 
-/** How gateways and members of version 1.0 refuse what they do not take. */
+/** The error codes that gateways and 1.0 members return for transactions they don't support. */
 const refusals: readonly string[] = ['too_many_operations', 'unsupported', 'invalid_params'];
 
 interface Rehearsal {
@@ -101,7 +106,10 @@ interface Rehearsal {
   readonly large?: true;
 }
 
-/** Sends operations under a false condition. The store still checks their number and the rights. */
+/**
+ * Sends operations under a false condition. The store still checks the operation count and
+ * permissions.
+ */
 async function rehearse(
   client: Client,
   key: Uint8Array | string,
@@ -133,7 +141,7 @@ function rankOf(change: Change): number {
 }
 
 /**
- * Divides changes into batches, each with the shapes that give its values their types.
+ * Splits changes into batches, each including the shapes that define its values' types.
  * @throws Error if a value and its type do not fit in one batch.
  */
 export function batchesOf(

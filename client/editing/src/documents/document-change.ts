@@ -43,11 +43,11 @@ export interface Import {
 export interface DocumentChange extends Content {
   /** The entries that the file has. */
   readonly imported: Entries;
-  /** The entries that stay although the file lacks them, because no export has them. */
+  /** Entries that are missing from the file but are kept, because exports never include them. */
   readonly unseen: Entries;
 }
 
-/** @throws DocumentError; Error if a type is in doubt. */
+/** @throws DocumentError; Error if a type cannot be determined. */
 export function changeTo(
   request: Import,
   now: Folder,
@@ -63,7 +63,7 @@ export function changeTo(
   const unseen = only(now.entries, (entry) => {
     if (exported.has(entry.name) || imported.has(entry.name)) return false;
     const outer = sectionsOf(entry.name).flatMap((name) => now.entries.get(name) ?? []);
-    // A section that an import has replaced by a value must not return later.
+    // A section that an import replaced with a value must not reappear later.
     return outer
       .filter(({ name }) => exported.has(name))
       .every(
@@ -72,7 +72,7 @@ export function changeTo(
   });
   const staying = only(now.entries, ({ name }) => {
     if (imported.has(name) || unseen.has(name)) return true;
-    // An object that is one key takes in the keys below it when it changes.
+    // When an object stored as a single key changes, it absorbs the keys below it.
     const whole = sectionsOf(name).find((one) => imported.has(one) && hasNames(exported.get(one)));
     return whole === undefined ? !deletes : equal.has(whole);
   });
@@ -87,7 +87,8 @@ export function changeTo(
     }));
     return { entries: byName(entries), forms: now.forms, imported, unseen };
   }
-  // An exported `.env` file is sorted, so its order says nothing about the names that have a place.
+  // Exported `.env` files are sorted, so ignore the file's order for names that already have a
+  // position.
   const placed = only(
     staying,
     ({ name, document }) => imported.has(name) && document !== undefined,
@@ -98,8 +99,9 @@ export function changeTo(
 }
 
 /**
- * Returns an entry for each value that is no object, and the names of the unchanged ones. A list is
- * one value, because people edit it as a whole. So is an object that the folder has as one key.
+ * Returns an entry for each leaf value, and the names of the unchanged ones. A list counts as one
+ * value, because users edit it as a whole, as does an object that is already stored as a single
+ * key.
  */
 function entriesOf(
   { content, format }: Import,
@@ -144,12 +146,15 @@ function entriesOf(
   return { imported, equal };
 }
 
-/** Only YAML tells words from text. */
+/** Only YAML distinguishes unquoted words from strings. */
 function isEqualIn(format: DocumentFormat, one: DocumentValue, other: DocumentValue): boolean {
   return format === 'yaml' ? isSame(one, other) : jsonText(one) === jsonText(other);
 }
 
-/** Returns whether new bytes alone would not give the names, types and order of the file. */
+/**
+ * Returns whether writing the values alone would fail to reproduce the file's names, types and
+ * order.
+ */
 function isReshaped({ content, format }: Import, now: Folder, imported: Entries): boolean {
   for (const entry of imported.values()) {
     const old = now.entries.get(entry.name);
@@ -176,7 +181,10 @@ function formAfter({ content, format, deletes }: Import, now: Folder, reshapes: 
   };
 }
 
-/** Returns true for the form in which `lockstep files` writes keys that come from no document. */
+/**
+ * Returns true for the flat format that `lockstep files` uses for keys that aren't part of a
+ * document.
+ */
 function isFlatList(document: DocumentObject): boolean {
   return [...document.values()].every((value) => stringIn(value) !== undefined);
 }
@@ -185,7 +193,7 @@ function hasNames(value: DocumentValue | undefined): value is DocumentObject {
   return value !== undefined && isDocumentObject(value) && value.size > 0;
 }
 
-/** Returns whether an export would write the same names of the file without quotes. */
+/** Returns whether an export would leave the same names unquoted as the file does. */
 function hasSameNames({ value, plainNames = [] }: FileContent, stored: readonly string[]): boolean {
   const absent = new Set(withoutNamesOf(value, stored));
   return (

@@ -28,7 +28,7 @@ export class DocumentFile {
     this.#format = format;
   }
 
-  /** A sentence for each thing that is not stored, or that readers of the file take differently. */
+  /** Warnings about content that is not stored, or that other parsers interpret differently. */
   get notes(): readonly string[] {
     return this.#content.notes;
   }
@@ -38,9 +38,9 @@ export class DocumentFile {
   }
 
   /**
-   * @param deletes whether keys below the prefix that the file does not have are deleted.
-   * @param note is called with a sentence for each of these keys that stays all the same.
-   * @throws DocumentError if a value cannot be a key.
+   * @param deletes whether to delete keys under the prefix that are not in the file.
+   * @param note called with a message for each such key that is kept anyway.
+   * @throws DocumentError if a value cannot be stored as a key.
    */
   async comparison(
     client: Client,
@@ -116,8 +116,9 @@ export class DocumentFile {
 }
 
 /**
- * Returns a stored name that a file has only as a new variable, such as `db/host` as DB_HOST. Names
- * that differ only in case are distinct variables, such as `http_proxy` and `HTTP_PROXY`.
+ * Finds a stored name that appears in the file only as a new variable, such as `db/host` as
+ * DB_HOST. Names that differ only in case, such as `http_proxy` and `HTTP_PROXY`, are distinct
+ * variables.
  */
 function upcasedIn(imported: Entries, stored: Entries): string | undefined {
   const isNew = (name: string): boolean => imported.has(name) && !stored.has(name);

@@ -5,8 +5,8 @@ import { commentsNote, type ReadDocument } from './formats.ts';
 const assignment = /^\s*(?:export\s+)?([A-Za-z_][\w.-]*)\s*=[ \t]*/;
 
 /**
- * Reads the variables of a `.env` file as Node does. Node passes over what it does not understand, and cuts a value at "#"
- * where a shell does not, so that such lines are refused.
+ * Parses a `.env` file as Node does, but rejects lines that Node would silently skip, or would
+ * truncate at a "#" that a shell keeps.
  * @throws DocumentError
  */
 export function readEnv(text: string): ReadDocument {
@@ -54,7 +54,7 @@ export function readEnv(text: string): ReadDocument {
   };
 }
 
-/** What a shell does not take as text, for each kind of quotes. */
+/** The syntax that a shell interprets, for each quoting style. */
 const readByShell: Readonly<Record<string, RegExp>> = {
   '': /[\s$`\\'"|&;<>()]|(?:^|:)~/,
   '"': /[$`\\]/,
@@ -68,8 +68,8 @@ function withoutBlanks(text: string): string {
 }
 
 /**
- * Variables that a shell computes, refuses or obeys, and those that make programs load code. bash even runs what is assigned to
- * its numbers, such as `RANDOM`.
+ * Variables that a shell computes, protects or acts on, and those that make programs load code.
+ * bash even evaluates values assigned to numeric variables such as `RANDOM`.
  */
 const interpreted =
   /^(?:_|PATH|CDPATH|FPATH|IFS|PS[0-4]|PROMPT_COMMAND|SHELLOPTS|GLOBIGNORE|S?RANDOM|OPTIND|HISTCMD|MAILCHECK|SECONDS|LINENO|EPOCH(?:SECONDS|REALTIME)|E?UID|PPID|GROUPS|FUNCNAME|DIRSTACK|PIPESTATUS|BASH(?:OPTS|PID|_\w+)?|(?:LD_(?:PRELOAD|AUDIT|LIBRARY_PATH)|DYLD_\w+)|GCONV_PATH)$/;

@@ -3,7 +3,7 @@ import type { DocumentValue } from '@lockstep/client/internal';
 export const documentFormats = ['json', 'yaml', 'env'] as const;
 export type DocumentFormat = (typeof documentFormats)[number];
 
-/** Returns the format that the name of a file tells. */
+/** Infers the format from a file name. */
 export function formatOf(path: string): DocumentFormat | undefined {
   if (/\.jsonc?$/i.test(path)) return 'json';
   if (/\.ya?ml$/i.test(path)) return 'yaml';
@@ -12,9 +12,9 @@ export function formatOf(path: string): DocumentFormat | undefined {
 
 export interface ReadDocument {
   readonly value: DocumentValue;
-  /** A sentence for each thing that is not stored, or that readers of the file take differently. */
+  /** Warnings about content that is not stored, or that other parsers interpret differently. */
   readonly notes: readonly string[];
-  /** The names that are words. */
+  /** The names that are ambiguous unquoted YAML words. */
   readonly plainNames?: readonly string[] | undefined;
 }
 

@@ -2,7 +2,7 @@ import { DocumentError, type DocumentValue, depthMax } from '@lockstep/client/in
 import { type Node, type ParseError, parseTree, printParseErrorCode } from 'jsonc-parser';
 import { commentsNote, type ReadDocument } from './formats.ts';
 
-/** Reads JSON as people save it, with comments and commas after the last item. @throws DocumentError */
+/** Parses JSON, allowing comments and trailing commas. @throws DocumentError */
 export function readJson(text: string): ReadDocument {
   const errors: ParseError[] = [];
   const value = parse(text, errors);

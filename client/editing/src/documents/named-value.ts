@@ -23,7 +23,7 @@ export function isValue({ name }: NamedValue): boolean {
   return name === undefined || describedFolder(name) === undefined;
 }
 
-/** Sorts the key that was created first to the front. */
+/** Sorts keys by creation, oldest first. */
 export function byAge(one: NamedValue, other: NamedValue): number {
   return one.createRevision - other.createRevision || compareBytes(one.key, other.key);
 }
@@ -40,7 +40,7 @@ export function namedValue(
   return { name: textOf(key)?.slice(prefix.length), key, value, createRevision };
 }
 
-/** Returns the values of a folder and of its defaults that a flat file or a directory has. */
+/** Merges a folder's values with its defaults, for a flat file or a directory. */
 export function layeredValues(
   own: readonly NamedValue[],
   defaults: readonly NamedValue[],

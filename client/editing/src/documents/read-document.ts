@@ -5,7 +5,7 @@ import { readJson } from './json.ts';
 import { decode } from './text-encoding.ts';
 import { readYaml } from './yaml-reader.ts';
 
-/** The parser of YAML takes about a hundred times the size of a file in memory. */
+/** The YAML parser needs about a hundred times the file's size in memory. */
 export const fileBytesMax: Readonly<Record<DocumentFormat, number>> = {
   json: 64 * 1024 * 1024,
   env: 64 * 1024 * 1024,

@@ -36,22 +36,24 @@ export interface FileOptions {
   readonly format: DocumentFormat;
   /** Write the name db/host as DB_HOST. */
   readonly upcase: boolean;
-  /** The variables that an env file may have although a shell or a runtime acts on them. */
+  /** Variables to allow in an env file even though a shell or runtime acts on them. */
   readonly permitted?: readonly string[] | undefined;
-  /** Write objects, numbers and lists, also if the keys do not come from a document. */
+  /** Write objects, numbers and lists even if the keys do not come from a document. */
   readonly nested: boolean;
-  /** What the shapes of the folders above say about the keys. */
+  /** The shape inherited from parent folders. */
   readonly outer?: Shape | undefined;
-  /** The keys for the names that the others lack. */
+  /** Default values for missing names. */
   readonly defaults?: Pick<ExportedFolder, 'values' | 'outer'> | undefined;
-  /** Returns what the present file has for a name whose new value cannot be written. */
+  /** Returns the existing file's value for a name whose new value cannot be written. */
   readonly lastGood?: ((name: string) => string | undefined) | undefined;
 }
 
 /** A value or name that the format cannot hold. */
 class FormatError extends Error {}
 
-/** Returns one file with all values that the format can hold, and the problems of the others. */
+/**
+ * Renders a file with every value that the format can represent, and reports the rest as problems.
+ */
 export function renderedFile(
   file: string,
   values: readonly NamedValue[],
@@ -102,7 +104,7 @@ function layerOf({ pairs }: Writable, outer: Shape | undefined): AgedLayer {
   };
 }
 
-/** Of two keys with the same name in the file, the one that was created first keeps its place. */
+/** If two keys map to the same name in the file, the older one wins. */
 function writablePairs(values: readonly NamedValue[], options: FileOptions): Writable {
   const problems: string[] = [];
   const pairs = new Map<string, Pair>();
@@ -138,7 +140,7 @@ function lastGoodPair(
   const written = format === 'env' && upcase ? upcased(name) : name;
   const value = lastGood?.(written);
   if (value === undefined) return undefined;
-  // Somebody else may have written the present file.
+  // The existing file may have been written by someone else.
   if (format === 'env' && !(isVariable(written) && quoted(value) !== undefined)) return undefined;
   return { key, order: bytesOfText(name), name: written, value, createRevision };
 }
@@ -185,11 +187,12 @@ function variableName(name: string, { upcase, permitted }: FileOptions): string 
 }
 
 /**
- * Quotes a value so that a shell and the dotenv libraries read the same. These libraries know no escaped quotes, and
- * take "\r\n" for "\n" and a backslash before the last quote for an escape.
+ * Quotes a value so that shells and dotenv libraries read it the same way. Those libraries don't
+ * support escaped quotes, read CRLF as LF, and treat a backslash before the closing quote as an
+ * escape.
  */
 function quoted(value: string): string | undefined {
-  // Docker and kubectl take quotes for a part of the value.
+  // Docker and kubectl treat quotes as part of the value.
   if (/^[\w./:@-]+$/.test(value)) return value;
   if (!/['\r]|\\$/.test(value)) return `'${value}'`;
   return /["$`\\\r]/.test(value) ? undefined : `"${value}"`;

@@ -1,6 +1,6 @@
 /**
- * Bounds the errors that a validator collects. Ajv keeps either one error or all, and a wrong value
- * of a megabyte can have millions.
+ * Caps the errors that a validator collects. Ajv keeps either one or all, and an invalid 1 MB value
+ * can produce millions.
  */
 
 export const problemsMax = 1_000;

@@ -1,6 +1,6 @@
 import { _, type CodeKeywordDefinition, str } from 'ajv';
 
-/** The keyword for decimal numbers: 19.99 is a multiple of 0.01, but not as a binary number. */
+/** `multipleOf` with decimal arithmetic: 19.99 is a multiple of 0.01, but not in floating point. */
 export const multipleOf: CodeKeywordDefinition = {
   keyword: 'multipleOf',
   type: 'number',

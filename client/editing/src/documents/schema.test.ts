@@ -17,7 +17,7 @@ for (const items of [$defs.item, { $ref: '#/$defs/item' }]) {
     assert.equal(problems[0].sentence, 'p/v/0/a is missing');
   });
 
-  test(`many problems in one branch do not change the verdict, with ${Object.keys(items)}`, () => {
+  test(`many problems in one branch do not change the result, with ${Object.keys(items)}`, () => {
     const count = (...oneOf) => problemsOf({ oneOf }, many, $defs).length;
     assert.equal(count({ items }, { items }, { items: { anyOf: [items, { type: 'object' }] } }), 0);
     assert.equal(count({ items }, { items }), problemsMax);

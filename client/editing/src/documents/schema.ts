@@ -30,19 +30,21 @@ export { problemsMax } from './schema-errors.ts';
 /** A schema is invalid, or keys do not match it. The message names each key with the cause. */
 export class SchemaError extends Error {}
 
-/** One thing that does not match. */
+/** A single schema violation. */
 export interface Problem {
-  /** The key whose value it is about, or that is missing. With "/" at its end: a folder. */
+  /** The invalid or missing key. A trailing "/" denotes a folder. */
   readonly subject: string;
-  /** Names no value, but may have names from within the value of the subject. */
+  /** Never includes a value, but may include field names from within the subject's value. */
   readonly sentence: string;
 }
 
-/** Schemas of versions before 1.2 saw a level at each "/", also within a name. */
+/** Before 1.2, schemas treated every "/" as a nesting level, even inside a name. */
 const readings = { exported: exportedDocument, byKeys: documentByKeys } as const;
 export type Reading = keyof typeof readings;
 
-/** Returns the document that programs get. @param values with the shapes of the folders above. */
+/**
+ * Returns the document as applications see it. @param values includes the parent folders' shapes.
+ */
 function exportedDocument(values: Values, prefix: string): Assembled {
   const [own, above] = [new Map<string, string>(), new Map<string, Shape>()];
   const isRecord = recordFilter(prefix);
@@ -135,7 +137,7 @@ export function mayHaveSlashNames(values: Values): boolean {
   return [...values].some(([key, text]) => key.endsWith(shapeName) && text.includes('/'));
 }
 
-/** The validator takes 1e999 for no number at all. */
+/** The validator doesn't consider 1e999 a number. */
 function dataOf(text: string): unknown {
   if (!/e\+?\d{3}|\d{200}/i.test(text)) return JSON.parse(text);
   return JSON.parse(text, (_, value: unknown) =>
@@ -163,7 +165,7 @@ function subjectOf(error: ErrorObject, prefix: string, values: Values, data: unk
   return folder;
 }
 
-/** Returns the content of a file with a schema, in any encoding, as text. @throws SchemaError */
+/** Decodes a schema file, whatever its encoding. @throws SchemaError */
 export function schemaText(file: Uint8Array, prefix: string): string {
   return asSchemaOf(prefix, () => decode(file));
 }
@@ -179,17 +181,20 @@ function asSchemaOf<Result>(prefix: string, read: () => Result): Result {
 }
 
 const drafts = new Map([
-  // Charts of Helm name no draft in this way.
+  // Helm charts use this URL, which doesn't specify a draft.
   ['json-schema.org/schema', Ajv],
   ['json-schema.org/draft-07/schema', Ajv],
   ['json-schema.org/draft/2019-09/schema', Ajv2019],
   ['json-schema.org/draft/2020-12/schema', Ajv2020],
 ]);
 
-/** The validators of schemas, by draft. To compile one takes ten times as long as a small schema. */
+/**
+ * Meta-schema validators, cached by draft. Each takes ten times as long to compile as a small
+ * schema.
+ */
 const judges = new Map<unknown, Pick<Ajv, 'validateSchema' | 'errors'>>();
 
-/** @throws Error if the file is no valid schema. */
+/** @throws Error if the file is not a valid schema. */
 function compiled(file: Uint8Array): ValidateFunction {
   if (file.length > limits.schemaBytesMax) {
     throw new DocumentError(`it is ${file.length} bytes; the limit is ${limits.schemaBytesMax}`);
@@ -218,7 +223,7 @@ function compiled(file: Uint8Array): ValidateFunction {
   });
   formats.default(ajv);
   ajv.removeKeyword('multipleOf').addKeyword(multipleOf);
-  // Formats of the standard for which the library has no check.
+  // Standard formats that the library cannot validate.
   for (const name of ['iri', 'iri-reference', 'idn-hostname', 'idn-email'])
     ajv.addFormat(name, true);
   const validate = ajv.compile(schema);
@@ -233,7 +238,7 @@ const options: Options = {
   strictSchema: 'log',
   strictTypes: false,
   strictTuples: false,
-  // Each use of a definition would be a copy of its code.
+  // Inlining would duplicate a definition's code at every use.
   inlineRefs: false,
   // Compiling takes longer than all checks.
   code: { optimize: false, process: withBoundedErrors },

@@ -34,16 +34,18 @@ const oldPatterns = new Document(undefined, { version: '1.1' }).schema.tags.flat
   return test === undefined || name.endsWith(':merge') ? [] : [test];
 });
 
-/** Returns whether YAML 1.1 reads this text without quotes as something else than text. */
+/** Returns whether YAML 1.1 parses this text, when unquoted, as something other than a string. */
 function isTyped(text: string): boolean {
   return oldPatterns.some((pattern) => pattern.test(text));
 }
 
-/** Bounds what aliases of aliases stand for, in characters. Each value counts as some more. */
+/** Caps the expanded size of nested aliases, in characters. Each value adds a fixed overhead. */
 const sizeMax = 64 * 1024 * 1024;
 const valueSize = 32;
 
-/** @throws DocumentError for invalid YAML, and for what has no place in JSON, such as tags. */
+/**
+ * @throws DocumentError for invalid YAML, and for features that JSON can't represent, such as tags.
+ */
 export function readYaml(saved: string): ReadDocument {
   // A carriage return alone ends a line in YAML, but not for the library.
   const text = saved.replace(/\r(?!\n)/g, '\n');
@@ -81,7 +83,7 @@ export function readYaml(saved: string): ReadDocument {
   return new YamlReader(document, lines).read();
 }
 
-/** A value with what it takes when its aliases are written out. */
+/** A value and its size once aliases are expanded. */
 interface Measured {
   readonly value: DocumentValue;
   readonly size: number;
@@ -94,7 +96,7 @@ class YamlReader {
   /** Undefined while the value of the anchor is being read. */
   readonly #anchors = new Map<string, { readonly node: Node; read?: Measured }>();
   readonly #words: string[] = [];
-  /** For names that would be no text without quotes: whether they have none. */
+  /** For each name that is only a string when quoted, whether it appears unquoted. */
   readonly #names = new Map<string, boolean>();
   #size = 0;
   #deepest = 0;
@@ -159,7 +161,7 @@ class YamlReader {
 
   #scalar(node: Scalar): string | Word {
     const { value, source = '' } = node;
-    // A file that names its version leaves no doubt.
+    // A file that declares its YAML version is unambiguous.
     const isDoubtful = this.#isBare(node) && !this.#document.directives.yaml.explicit;
     if (isDoubtful && isNumberWord(source)) return new Word(source);
     if (isDoubtful && isWord(source)) {

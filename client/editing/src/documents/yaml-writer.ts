@@ -6,10 +6,10 @@ import {
 } from '@lockstep/client/internal';
 import { Document, Pair, Scalar, type ScalarTag, YAMLMap, YAMLSeq } from 'yaml';
 
-/** Characters that YAML takes for line breaks or does not allow. The library writes them as they are. */
+/** Characters that YAML forbids or treats as line breaks. The library doesn't escape them. */
 const unsafe = /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g;
 
-/** Text that stands in the file as it is. A number thus keeps all its digits. */
+/** Text that is written verbatim, so that numbers keep all their digits. */
 class Written {
   readonly text: string;
 
@@ -26,9 +26,9 @@ const writtenTag: ScalarTag = {
   stringify: ({ value }) => (value as Written).text,
 };
 
-/** @param plainNames the names to write without quotes, although they are no text then. */
+/** @param plainNames names to leave unquoted, even though they then don't parse as strings. */
 export function yamlText(value: DocumentValue, plainNames: readonly string[] = []): string {
-  // Many programs still read YAML 1.1, in which "yes" and "22:22" are no text.
+  // Many programs still read YAML 1.1, in which "yes" and "22:22" are not strings.
   const document = new Document(undefined, { compat: 'yaml-1.1', customTags: [writtenTag] });
   const plain = new Set(plainNames);
   const nodeOf = (one: DocumentValue): Scalar | YAMLMap | YAMLSeq => {
@@ -53,7 +53,7 @@ const misread = [
   /^(?:=|<<)$|\t|^\s*\n|\n +$/,
   // Ruby reads symbols, numbers with commas, and these words in any case.
   /^:|^[-+]?\d[\d,_]*(?:\.[\d_]*)?(?:e[-+]?\d+)?$|^(?:yes|no|on|off|true|false|null|[-+]?\.(?:inf|nan))$/i,
-  // Go reads the prefixes of numbers in capitals too.
+  // Go also accepts uppercase number prefixes.
   /^[-+]?0[xob][-+\da-f_,]+$/i,
 ];
 

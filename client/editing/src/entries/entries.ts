@@ -16,22 +16,22 @@ import {
 export interface Leaf {
   /** The key without its folder. */
   readonly name: string;
-  /** The names that lead to the value in the document. A name may contain "/". */
+  /** The path to the value in the document. A segment may contain "/". */
   readonly path: readonly string[];
-  /** `unknownKind` if no shape that the user may read has a kind for the value. */
+  /** `unknownKind` unless a shape that the user can read defines the value's kind. */
   readonly kind: Kind;
 }
 
 export interface Entry extends Leaf {
   readonly text: string;
   /**
-   * The outermost subfolder whose document has the entry; empty for the folder itself. Undefined
-   * for a plain key, which comes after the others in the order of the keys.
+   * The outermost subfolder whose document contains the entry, or empty for the folder itself.
+   * Undefined for plain keys, which come last, in key order.
    */
   readonly document: string | undefined;
 }
 
-/** By their names, in the order of the document. */
+/** Keyed by name, in document order. */
 export type Entries = ReadonlyMap<string, Entry>;
 
 /** How a document is written to a file. */
@@ -39,7 +39,10 @@ export type Form = Pick<Shape, 'indent' | 'plainNames' | 'isFlat'>;
 
 export interface Content {
   readonly entries: Entries;
-  /** The folders that are documents of their own, by their names; empty for the folder itself. */
+  /**
+   * The style of each folder that is a document of its own, by name. The folder itself has the
+   * empty name.
+   */
   readonly forms: ReadonlyMap<string, Form>;
 }
 
@@ -55,7 +58,7 @@ export function typedValue({ text, kind }: Entry): DocumentValue {
   return valueIn(text, kind);
 }
 
-/** Returns whether two kinds read every text alike. */
+/** Returns whether two kinds parse all text identically. */
 export function isSameKind(one: Kind, other: Kind): boolean {
   const textOf = (kind: Kind): string => (kind === unknownKind ? jsonKind : jsonText(kind));
   return textOf(one) === textOf(other);
@@ -68,12 +71,12 @@ export function sectionsOf(name: string): string[] {
     .map((folder) => folder.slice(0, -1));
 }
 
-/** Returns true for a value to which the keys below its own key add names. */
+/** Returns true if child keys can add fields to this value. */
 export function holdsNames(value: DocumentValue): boolean {
   return isDocumentObject(value) || value === 'null';
 }
 
-/** Returns the pairs of a value and an entry that needs the name of this value for a section. */
+/** Returns the conflicts in which an entry needs another value's name as a section. */
 export function clashesIn(entries: Entries): (readonly [value: Entry, inner: Entry])[] {
   return [...entries.values()].flatMap((inner) =>
     sectionsOf(inner.name).flatMap((section) => {
@@ -85,8 +88,8 @@ export function clashesIn(entries: Entries): (readonly [value: Entry, inner: Ent
 }
 
 /**
- * Returns the entries of both lists. Those of `recent` replace those of `old`, and have their order
- * among themselves. The other old entries keep their places.
+ * Merges two lists. Entries in `recent` replace those in `old` and keep their relative order. The
+ * remaining old entries keep their positions.
  */
 export function merged(old: Entries, recent: Entries): Entries {
   const brought = [...recent.values()].map((entry): Entry => {
@@ -138,7 +141,10 @@ function grouped(entries: readonly Entry[], depth: number): Map<string | undefin
   return groups;
 }
 
-/** Returns the sections, such as `db/`, in which the names of both lists have different places. */
+/**
+ * Returns the sections, such as `db/`, in which the names common to both lists are positioned
+ * differently.
+ */
 export function reordered(before: Entries, after: Entries): string[] {
   const namesIn = (entries: Entries, others: Entries): Map<string, Set<string>> => {
     const sections = new Map<string, Set<string>>();

@@ -17,7 +17,7 @@ export function leavesOf(names: DocumentObject, before: readonly string[] = []):
   });
 }
 
-/** If a name is both a value and a section, the section gets it. */
+/** If a name is both a value and a section, the section wins. */
 export function treeOf(leaves: Iterable<Leaf>): DocumentObject {
   const tree = new Map<string, DocumentValue>();
   for (const { path, kind } of leaves) {
@@ -33,8 +33,9 @@ export function treeOf(leaves: Iterable<Leaf>): DocumentObject {
 }
 
 /**
- * Divides a path at the end of a folder. The last name of the first part is the start of the first
- * name of the second. That start is empty unless the folder ends within a name that contains "/".
+ * Splits a path where a folder ends. The first part ends with the beginning of the segment that the
+ * second part continues. That beginning is empty unless the folder ends inside a name that contains
+ * "/".
  */
 export function divided(path: readonly string[], folder: string): [string[], string[]] {
   let [at, left] = [0, folder.length];

@@ -26,17 +26,17 @@ import { leavesOf } from './leaves.ts';
 /** The entries of a range of keys at one moment. */
 export interface Folder extends Content {
   readonly range: Range;
-  /** The innermost folder that has the whole range. Names begin after it. */
+  /** The innermost folder that contains the whole range. Names are relative to it. */
   readonly prefix: string;
-  /** The values that an export has, by the names of their keys. */
+  /** The values that an export includes, by key name. */
   readonly exported: ReadonlyMap<string, DocumentValue>;
-  /** The form of the document that the folder is, or is a part of. */
+  /** The file style of the folder's own or enclosing document. */
   readonly form: Form | undefined;
-  /** The shapes within the range, by the names of their folders. */
+  /** The shapes within the range, by folder name. */
   readonly within: ReadonlyMap<string, Shape>;
-  /** The shapes around the range, by their folders, the outermost first. */
+  /** The shapes of the enclosing folders, by folder, outermost first. */
   readonly around: ReadonlyMap<string, Shape>;
-  /** The keys of the shapes around the range that the user may not read. They need not exist. */
+  /** The enclosing folders' shape keys that the user cannot read. They may not exist. */
   readonly hidden: readonly string[];
 }
 
@@ -47,7 +47,7 @@ export function currentKey(client: Pick<Client, 'get'>, revision = 0): ReadKey {
   return async (key) => (await client.get(key, { revision }))?.valueBytes;
 }
 
-/** Returns the entries of a range. @param values the keys of the range, in their order. */
+/** Returns the entries in a range. @param values the range's keys, in key order. */
 export async function readEntries(range: Range, values: Values, read: ReadKey): Promise<Folder> {
   return folderOf(range, values, await shapesAround(range, read));
 }
@@ -119,7 +119,7 @@ export function folderOf(
 /** Longer texts stay in memory only if their kind decides how they are read. */
 const keptLengthMax = 256;
 
-/** Returns the settings among pairs, for a command that takes their bytes from the store. */
+/** Picks out the settings, for a command that reads their actual bytes from the store. */
 export async function settingsAmong(
   pairs: AsyncIterable<StoredPair>,
   range: Range,

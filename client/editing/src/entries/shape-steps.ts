@@ -16,7 +16,7 @@ import { leavesOf, treeOf } from './leaves.ts';
 
 interface Passage {
   readonly last: Change;
-  /** Stands for the shape in a batch, with the largest size that it may have. */
+  /** A placeholder for the shape in a batch, with its maximum possible size. */
   step: Change;
   readonly shape: Shape;
   readonly before: ReadonlyMap<string, Leaf>;
@@ -27,10 +27,13 @@ interface Passage {
   isDone: boolean;
 }
 
-/** Leads shapes through several transactions, so that each value always has its own kind. */
+/**
+ * Updates shapes in steps across several transactions, so that every value has the correct kind
+ * throughout.
+ */
 export class ShapeSteps {
   readonly #changes: readonly Change[];
-  /** By their folders. */
+  /** Keyed by folder. */
   readonly #passages = new Map<string, Passage>();
 
   constructor(changes: readonly Change[], ofShapes: readonly Difference[]) {
@@ -75,7 +78,8 @@ export class ShapeSteps {
       else if (change.type === 'delete')
         (retyping.some(isDisplaced) ? displaced : others).push([change]);
       else {
-        // A new key finds its kind, unless its name is left in a shape that is deleted at the end.
+        // A new key's kind is already in place, unless its name lingers in a shape that is deleted
+        // at the end.
         const due = retyping.filter(
           ([{ last }]) => change.type !== 'add' || last.type === 'delete',
         );

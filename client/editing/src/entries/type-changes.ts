@@ -11,7 +11,7 @@ import { printableText } from '../printable.ts';
 import { type Content, type Entry, isSameKind, reordered, typedValue } from './entries.ts';
 import type { Folder } from './read-entries.ts';
 
-/** Returns what changes besides the bytes of values: types, order, and the form of a file. */
+/** Returns the changes other than value bytes: types, order and file style. */
 export function retypedBy(now: Folder, wanted: Content): Retyped[] {
   const row = (name: string, how: string, keepsText = false): Retyped => ({
     key: printableText(now.prefix + name),

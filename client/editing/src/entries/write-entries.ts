@@ -1,4 +1,7 @@
-/** Turns entries into shapes, so that a value has one type in whichever folder it is read. */
+/**
+ * Turns entries into shapes, so that a value has the same type no matter which folder it is read
+ * from.
+ */
 
 import type { Client } from '@lockstep/client';
 import {
@@ -53,13 +56,13 @@ export interface Wanted extends Content {
   readonly origin?: Folder | undefined;
 }
 
-/** By their folders. Undefined deletes a shape. */
+/** Keyed by folder. Undefined deletes a shape. */
 type Shapes = Map<string, Shape | undefined>;
 
 /**
- * Returns the comparison that gives a folder the wanted entries.
- * @param ofValues compares the bytes of the values.
- * @throws Error if a value would lose its place.
+ * Returns the comparison that gives a folder the desired entries.
+ * @param ofValues compares the values' bytes.
+ * @throws Error if a value would be displaced from the document.
  */
 export async function writeEntries<Pair extends TargetPair>(
   client: Client,
@@ -67,7 +70,7 @@ export async function writeEntries<Pair extends TargetPair>(
   now: Folder,
   wanted: Wanted,
 ): Promise<Comparison> {
-  // A user who names the key of a shape means its bytes.
+  // If the user selects a shape key explicitly, treat it as raw bytes.
   if (describedFolder(startOf(now.range)) !== undefined) return ofValues;
   refuseClashes(now, wanted);
   if (now.entries.size === 0 && wanted.entries.size > 0) await refuseTaken(client, ofValues, now);
@@ -92,7 +95,7 @@ export async function writeEntries<Pair extends TargetPair>(
 async function refuseUnwritable(client: Client, { range }: Folder, folder: string): Promise<void> {
   const key = folder + shapeName;
   if (await mayWrite(client, [bytesOfText(key)])) return;
-  // A user who only reads may still see the differences.
+  // A read-only user can still view the diff.
   if (!(await mayWrite(client, [bytesOfText(startOf(range))]))) return;
   throw new Error(
     printableText(
@@ -109,7 +112,7 @@ function refuseClashes(now: Folder, { entries, origin }: Wanted): void {
   }
 }
 
-/** @throws Error if a document around a new range has another use for the name of the range. */
+/** @throws Error if an enclosing document already uses the new range's name for something else. */
 async function refuseTaken(
   client: Client,
   { selectors }: Pick<Comparison, 'selectors'>,
@@ -149,8 +152,8 @@ async function shapesFor(client: Client, now: Folder, wanted: Wanted): Promise<S
   const fixed = new Map<string, Shape>();
   for (const [folder, shape] of around)
     if (!(await mayWrite(client, [bytesOfText(folder + shapeName)]))) fixed.set(folder, shape);
-  // For readers of version 1.1, no shape can overrule that a name is a value or a section.
-  // A revert goes ahead regardless, because it must need no permission outside its folder.
+  // In 1.1 clients, a shape cannot override whether a name is a value or a section. A revert goes
+  // ahead anyway, because it must not require permissions outside its folder.
   for (const [folder, shape] of origin?.range === now.range ? [] : fixed) {
     const lead = prefix.slice(folder.length);
     const typed = brought.filter(needsKind).map((one) => ({ ...one, name: lead + one.name }));
@@ -160,7 +163,7 @@ async function shapesFor(client: Client, now: Folder, wanted: Wanted): Promise<S
   const isOriginHidden = origin && cureOfDoubt(origin.prefix, origin.hidden) !== undefined;
   const needsPin = ({ text, kind }: Entry): boolean =>
     !isAlwaysText(text) && !(isOriginHidden && kind === unknownKind);
-  // The own shape must overrule the shapes that the user cannot correct.
+  // The folder's own shape must override any shapes that the user cannot update.
   const pinned = new Set([
     ...(cureOfDoubt(prefix, hidden) ? brought.filter(needsPin) : []),
     ...[...fixed].flatMap(([folder, shape]) =>
@@ -211,7 +214,7 @@ function haveClash(one: readonly Leaf[], other: readonly Leaf[]): boolean {
 
 const plainForm: Form = { ...emptyShape, isFlat: true };
 
-/** Returns whether entries that no shape around them holds get a shape of their own. */
+/** Returns whether entries that no enclosing shape covers should get a shape of their own. */
 async function deservesShape(client: Client, now: Folder, own: readonly Entry[]): Promise<boolean> {
   if ('prefix' in now.range) return own.length > 0;
   const typed = own.filter(({ kind }) => !isSameKind(kind, jsonKind));
@@ -229,13 +232,15 @@ function withKinds(entries: Entries, pinned: ReadonlySet<Entry>): Entries {
   return all;
 }
 
-/** Returns the items to which a shape gives another kind. @param lead stands before their names. */
+/**
+ * Returns the items that a shape assigns a different kind. @param lead the prefix of their names.
+ */
 function misread<Item extends Leaf>(shape: Shape, lead: string, items: Iterable<Item>): Item[] {
   const kinds = kindsIn(shape);
   return [...items].filter(({ name, kind }) => !isSameKind(kinds.get(lead + name) ?? kind, kind));
 }
 
-/** Returns all that shapes say about entries, as a text to compare. */
+/** Serializes everything that shapes record about the entries, for comparison. */
 function layoutText({ entries, forms }: Content): string {
   const placed = [...entries.values()].filter(({ document }) => document !== undefined);
   const described = [...forms].map(([folder, form]) => folder + formText(form));
@@ -251,7 +256,7 @@ function formText({ indent, plainNames, isFlat = false }: Form): string {
 }
 
 interface Part {
-  /** The entries of a subfolder, named from there. */
+  /** A subfolder's entries, with names relative to it. */
   readonly all: Leaf[];
   /** Those that belong to its document. */
   readonly placed: Leaf[];
@@ -296,7 +301,7 @@ function shapesWithin(now: Folder, wanted: Content, mustOverride: boolean): Shap
   return shapes;
 }
 
-/** Returns a shape around the range with the wanted entries; undefined if it can stay as it is. */
+/** Updates an enclosing shape with the desired entries. Returns undefined if it needs no change. */
 function spliced(folder: string, shape: Shape, now: Folder, wanted: Wanted): Shape | undefined {
   const isPart =
     leavesOf(shape.names).some(({ name }) => isIn(now.range, folder + name)) ||
@@ -304,7 +309,7 @@ function spliced(folder: string, shape: Shape, now: Folder, wanted: Wanted): Sha
     ('key' in now.range && describedBy(new Map([[folder, shape]]), now.prefix) !== undefined);
   if (!isPart) return undefined;
   const leaves = withRange(folder, shape, now, wanted);
-  // Changes of different sections must not conflict over a shape that needs no correction.
+  // Avoid needless shape writes, which would make edits to different sections conflict.
   if (wanted.forms.has('') && now.entries.size > 0 && agrees(shape, leaves)) return undefined;
   const added = (wanted.forms.get('') ?? wanted.origin?.form)?.plainNames ?? [];
   return {
@@ -314,7 +319,7 @@ function spliced(folder: string, shape: Shape, now: Folder, wanted: Wanted): Sha
   };
 }
 
-/** Returns whether a shape gives these leaves, if a shape within adds the names that it lacks. */
+/** Returns whether a shape yields these leaves once an inner shape supplies the missing names. */
 function agrees({ names }: Shape, leaves: readonly Leaf[]): boolean {
   const wanted = byName(leaves);
   const sections = new Set(leaves.flatMap(({ name }) => sectionsOf(name)));
@@ -325,7 +330,7 @@ function agrees({ names }: Shape, leaves: readonly Leaf[]): boolean {
   return !old.some(isInTheWay) && treeText(order) === treeText(leaves);
 }
 
-/** Returns the leaves of a shape around the range, in which the wanted entries replace the old. */
+/** Returns an enclosing shape's leaves, with the desired entries replacing the old ones. */
 function withRange(folder: string, shape: Shape, now: Folder, wanted: Wanted): Leaf[] {
   const lead = now.prefix.slice(folder.length);
   const leaves = leavesOf(shape.names);
@@ -343,7 +348,7 @@ function withRange(folder: string, shape: Shape, now: Folder, wanted: Wanted): L
       kind,
     };
   });
-  // A single key takes the name from a section whose keys are gone.
+  // A single key takes over the name of a section that has no keys left.
   const section = 'key' in now.range && added.length > 0 ? added[0]?.path : undefined;
   const stays = (leaf: Leaf): boolean =>
     !isOld(leaf) && !section?.every((name, at) => name === leaf.path[at]);

@@ -1,4 +1,4 @@
-/** The runs of `lockstep lock --once-within`, in a record like that of any job. */
+/** Tracks `lockstep lock --once-within` runs in an ordinary job record. */
 import { type CallOptions, type Client, compare, type KeyValue, op } from '@lockstep/client';
 import type { LockHolder } from '@lockstep/locks';
 import { holderOf, isQueueEntry, readQueues } from '@lockstep/locks/internal';
@@ -14,10 +14,10 @@ import {
 import { encodeJobRecord, jobRecordIn } from './job-record-format.ts';
 import { unstarted, withResult } from './job-results.ts';
 
-/** The record lies below `<name>.once/`, which the role of such a command permits. */
+/** The record is stored under `<name>.once/`, which the command's role can already access. */
 export const commandSuffix = '.once/runs';
 
-/** How long the record of a single run is kept. The second run of a monthly job comes sooner. */
+/** How long a record with only one run is kept: long enough for a monthly job to run again. */
 const singleRunMs = 40 * 86_400_000;
 
 export interface CommandState {
@@ -46,14 +46,14 @@ interface CommandResult {
   readonly wasStopped: boolean;
 }
 
-/** Records what becomes of a command. Each method throws any error of a write. */
+/** Records a command's runs and their outcomes. All methods throw on write errors. */
 export class CommandRuns {
   readonly #client: Client;
   readonly #name: string;
   readonly #key: string;
   readonly #withinMs: number;
 
-  /** @param withinMs calls of the command within this time belong to one scheduled time. */
+  /** @param withinMs invocations within this window count as the same scheduled run. */
   constructor(client: Client, name: string, withinMs: number) {
     this.#client = client;
     this.#name = name;
@@ -62,9 +62,9 @@ export class CommandRuns {
   }
 
   /**
-   * Records a start. An earlier holder that has recorded no end was interrupted. The start will
-   * turn all waiters away, so those of later times are missed.
-   * @param token that of the lock.
+   * Records a start, marking any previous run without a recorded end as interrupted. All current
+   * waiters will be turned away, so those scheduled for later times count as missed.
+   * @param token the lock's fencing token.
    */
   async start(token: number, host: string, call: CallOptions): Promise<void> {
     const { holder, waiters } = await readCommand(this.#client, this.#name, call);
@@ -83,7 +83,7 @@ export class CommandRuns {
   }
 
   end(token: number, { error, wasStopped }: CommandResult, call: CallOptions): Promise<void> {
-    // Not the time of the write, which an outage delays.
+    // Take the time now, because an outage could delay the write.
     const endedAt = this.#client.clock.wall();
     return this.#change(call, (record) => {
       const { phase } = record;
@@ -98,8 +98,8 @@ export class CommandRuns {
   }
 
   /**
-   * Records a failed run for a command that this host cannot start, unless another host has a
-   * result for this time. Takes no lock, so that a host which can start the command does so.
+   * Records a failed run when this host cannot start the command, unless another host has a result
+   * for this scheduled time. Doesn't take the lock, so another host can still run the command.
    */
   refuse(host: string, error: string, call: CallOptions): Promise<void> {
     return this.#change(call, (record, now) => {
@@ -114,7 +114,7 @@ export class CommandRuns {
   async hasStartedSince(wallMs: number, call: CallOptions): Promise<boolean> {
     const { phase } = jobRecordIn(await this.#client.get(this.#key, call));
     if (phase.kind === 'new' || phase.run.startedAt < wallMs) return false;
-    // A run from `refuse` has taken no time.
+    // A run recorded by `refuse` has zero duration.
     return !(
       'end' in phase &&
       phase.end.state === 'failed' &&
@@ -122,7 +122,7 @@ export class CommandRuns {
     );
   }
 
-  /** Records that the run of an earlier time still holds the lock, or has only just started. */
+  /** Records a missed run if an earlier run still holds the lock or has only just started. */
   async miss(call: CallOptions): Promise<void> {
     const { holder } = await readCommand(this.#client, this.#name, call);
     await this.#change(call, (record, now) => {
@@ -161,7 +161,7 @@ export class CommandRuns {
     }
   }
 
-  /** A name that is used once, such as one with a date or a version, is no job for ever. */
+  /** Lets the record expire for one-off names, such as those containing a date or version. */
   async #leaseFor(
     record: JobRecord,
     stored: KeyValue | undefined,

@@ -12,7 +12,7 @@ export interface CronOptions {
 /** The wall clock may be set while the leader waits. */
 const waitMsMax = 60_000;
 
-/** The first time that has been neither started nor missed, and its schedule. */
+/** The earliest scheduled time that has been neither started nor missed, and its schedule. */
 interface Pending {
   readonly times: CronSchedule;
   readonly next: number;
@@ -56,13 +56,13 @@ export class CronPlan implements JobPlan {
   requested({ progress }: JobRecord, { wallMs }: Now): Due | Wait {
     const { schedule } = this.#options;
     const last = progress.kind === 'cron' ? progress.until : wallMs;
-    // Each run has its own time.
+    // Every run needs a unique scheduled time.
     const scheduledAt = Math.max(wallMs, last + 1);
     const next = schedule.next(last) ?? Infinity;
     return next <= scheduledAt ? { kind: 'wait', ms: next - wallMs } : dueAt(schedule, scheduledAt);
   }
 
-  /** After a change of the expression, the times of the old one count until now. */
+  /** When the cron expression changes, the old schedule still applies up to now. */
   #pending({ progress }: JobRecord): Pending | undefined {
     if (progress.kind !== 'cron') return undefined;
     const { schedule } = this.#options;
@@ -71,7 +71,7 @@ export class CronPlan implements JobPlan {
     return times && { times, next: times.next(progress.until) ?? Infinity };
   }
 
-  /** Returns the time until which all runs that are due are missed. */
+  /** Returns the cutoff up to which due runs count as missed. */
   #missedUntil({ times, next }: Pending, record: JobRecord, wallMs: number): number {
     const { startWithinMs, missed } = this.#options;
     const tooLate = wallMs - startWithinMs - 1;

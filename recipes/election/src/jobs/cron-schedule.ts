@@ -2,14 +2,14 @@ import { invalid, messageOf } from '@lockstep/client/internal';
 import { Cron, CronPattern } from 'croner';
 
 /**
- * The scheduled times of a cron expression. When clocks change, an expression for every hour follows the time that passes.
- * For all others, a time of day that is repeated counts only the first time, and one that is left out is later by as much as
- * the clocks have jumped.
+ * A cron expression's scheduled times. Across daylight saving time changes, hourly expressions
+ * follow elapsed time. For all others, a repeated local time fires only on its first occurrence,
+ * and a skipped one is delayed by the size of the jump.
  */
 export class CronSchedule {
   readonly cron: string;
   readonly timeZone: string;
-  /** Matches the times that clocks show, as if they were in UTC. */
+  /** Matches local times as if they were UTC. */
   readonly #shownTimes: Cron;
   readonly #zone: TimeZone;
   readonly #isHourly: boolean;
@@ -32,12 +32,15 @@ export class CronSchedule {
     if (this.#nextAt(0, 0) === Infinity) throw refusal('the expression never matches any date');
   }
 
-  /** The form in the record of a job. */
+  /** The format stored in the job record. */
   get text(): string {
     return `${this.cron} ${this.timeZone}`;
   }
 
-  /** Reads {@link text}. Returns undefined for an expression or a time zone that only another process knows. */
+  /**
+   * Parses {@link text}. Returns undefined if this process doesn't support the expression or time
+   * zone.
+   */
   static from(text: string): CronSchedule | undefined {
     const { cron, timeZone } = partsOfSchedule(text);
     try {
@@ -47,7 +50,7 @@ export class CronSchedule {
     }
   }
 
-  /** Returns a warning if a crontab runs this expression on other days. */
+  /** Returns a warning if crontab would run this expression on different days. */
   crontabWarning(): string | undefined {
     const fields = this.cron.trim().split(/\s+/);
     const [, , day = '', , weekday = ''] = fields;
@@ -68,10 +71,13 @@ export class CronSchedule {
     return this.next(ms - 1) === ms;
   }
 
-  /** Returns the last scheduled time until `ms`. @param known a scheduled time that is not later than `ms`. */
+  /**
+   * Returns the last scheduled time at or before `ms`. @param known any scheduled time at or before
+   * `ms`.
+   */
   latest(ms: number, known: number): number {
     let latest = known;
-    // Look back further and further, so that a long time with many scheduled times costs little.
+    // Widen the search exponentially, so that a long gap with many scheduled times stays cheap.
     for (let span = 1_000; ms - span > known; span *= 8) {
       const found = this.next(ms - span);
       if (found === undefined || found > ms) continue;
@@ -95,7 +101,10 @@ export class CronSchedule {
     }
   }
 
-  /** Like {@link next}, but a result more than a day ahead may be wrong by a change of the clocks. */
+  /**
+   * Like {@link next}, but a result more than a day ahead may be off by a daylight saving time
+   * shift.
+   */
   #nextNear(ms: number): number {
     const { before, after, at } = this.#zone.changeNear(ms);
     if (before === after) return this.#nextAt(ms, before);
@@ -134,7 +143,10 @@ class TimeZone {
     this.#format = new Intl.DateTimeFormat('en-US', { timeZone: name, timeZoneName: 'longOffset' });
   }
 
-  /** Returns the change of the clocks within a day before or after a time. Without one, both offsets are equal. */
+  /**
+   * Returns the UTC offset change within a day of the given time. If there is none, both offsets
+   * are equal.
+   */
   changeNear(ms: number): ClockChange {
     const last = this.#lastChange;
     if (last !== undefined && ms - dayMs < last.at && last.at <= ms + dayMs) return last;

@@ -12,8 +12,8 @@ import type { Term } from '../term.ts';
 import type { ContextTask, JobContext, ScheduledRun } from './job-run.ts';
 
 /**
- * `interrupted`: the task has thrown the reason for which the job or the term has ended.
- * `done late`: it blocked the event loop beyond `maxMs`, and returned before its signal aborted.
+ * `interrupted`: the task threw the job's or term's abort reason. `done late`: it blocked the event
+ * loop past `maxMs` and returned before its signal aborted.
  */
 export type CallEnd =
   | { readonly state: 'succeeded'; readonly wasStopped: boolean }
@@ -29,11 +29,14 @@ interface Callee {
 interface CallSignals {
   /** Asks the task to end. */
   readonly jobStop: AbortSignal;
-  /** Is aborted with the time at which the task ends, which may be long after its limit. */
+  /**
+   * Aborted when the task ends, with the end time as its reason. That may be long after the time
+   * limit.
+   */
   readonly over: AbortController;
 }
 
-/** Calls the task of a job once, with its time limit. Never rejects. */
+/** Calls a job's task once, enforcing its time limit. Never rejects. */
 export async function callTask(
   { name, task, maxMs, keepAlive }: Callee,
   term: Term,
@@ -60,7 +63,7 @@ export async function callTask(
       () => task(context, { ...run, stop: signal }),
     );
   const work = (): unknown => Run.awaitPart(traced);
-  // With `worker`, a program that hangs keeps everything.
+  // With `worker`, the locks are renewed indefinitely, even if the program hangs.
   const threadMs = keepAlive === 'worker' ? Infinity : (maxMs ?? Infinity);
   const heldMs = keepAlive === 'loop' ? 0 : threadMs;
   const locks = { session, maxMs: heldMs, late: lockLimit.signal, over: over.signal };
@@ -86,7 +89,7 @@ export async function callTask(
     const end = await withLimit(call(), { lock: term, maxMs, stop, late });
     if (end.state === 'succeeded' && !stop.signal.aborted && clock.now() - beganMs > maxMs)
       return { state: 'done late', error: late };
-    // A task that returns when it must stop may not have done its work.
+    // A task that returns after being told to stop may not have finished its work.
     const isCutShort = end.state === 'succeeded' || isStopReason(end.error, stop.signal);
     return stop.signal.aborted && isCutShort ? { state: 'failed', error: late } : end;
   } catch {

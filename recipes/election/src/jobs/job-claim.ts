@@ -2,9 +2,9 @@ import type { CallOptions, Client } from '@lockstep/client';
 import { recordsSuffix } from '@lockstep/locks/internal';
 
 /**
- * Returns the prefix of the claims of tasks that have lost their lease and still work. No leader
- * starts a run beside a claim; leaders before version 1.3 ignore it. The prefix lies below the
- * records of the candidates, which every role for a job permits.
+ * Returns the key prefix for claims, which mark tasks that are still running after losing their
+ * lease. No run starts while a claim exists, although leaders before 1.3 ignore them. The prefix is
+ * under the candidate records, which every job role can access.
  */
 export function claimsPrefixOf(name: string): string {
   return `${name}${recordsSuffix}/claims/`;

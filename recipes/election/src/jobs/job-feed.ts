@@ -23,7 +23,7 @@ export interface JobKeys {
   readonly record: JobRecord;
   readonly recordRevision: number;
   readonly pause: { readonly since: number } | 'none' | 'denied';
-  /** The first request for a run that has no answer. */
+  /** The first unanswered run request. */
   readonly request: KeyValue | undefined;
   readonly isClaimed: boolean;
   readonly clusterId: string;
@@ -38,7 +38,7 @@ interface Reading {
   readonly results: readonly ({ readonly kvs: readonly KeyValue[] } | undefined)[];
 }
 
-/** The time between two readings while some keys cannot be watched. */
+/** The polling interval while some keys cannot be watched. */
 const pollMs = 5_000;
 /** A result takes two revisions of the record, and more with retries. */
 const takeOverDepth = 4 * resultsMax;
@@ -88,7 +88,7 @@ export class JobFeed {
     };
   }
 
-  /** A role that was made for an earlier version may permit only the keys of that version. */
+  /** A role created for an earlier version may only cover the keys that version used. */
   async #readPermitted(call: CallOptions): Promise<Reading> {
     const [recordKey, pauseKey, requestKeys, claimKeys] = this.#ranges;
     const read = (range: Selector, lack: string): Promise<Reading['results'][number]> =>

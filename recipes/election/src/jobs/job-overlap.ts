@@ -1,11 +1,13 @@
-/** Notes in the history that a task has worked beside a later one, which no lease could prevent. */
+/**
+ * Records in the job history that a task overlapped with a later one, which leases cannot prevent.
+ */
 import { type Client, compare, op, pause } from '@lockstep/client';
 import { LinkedController } from '@lockstep/client/internal';
 import type { JobFeed } from './job-feed.ts';
 import { type Attempt, withOverlap } from './job-record.ts';
 import { encodeJobRecord, recordSuffix } from './job-record-format.ts';
 
-/** A call of the task that has lost its term. */
+/** A running task whose process has lost leadership. */
 interface Straggler {
   readonly run: Attempt;
   /** Aborts when the task has returned or thrown. Its reason is that time, by the wall clock. */
@@ -23,8 +25,8 @@ interface Dependencies {
 const retryMs = 1_000;
 
 /**
- * Follows the record until the task has ended, because its process may die before.
- * @returns whether a later attempt has started meanwhile. Never rejects.
+ * Watches the record while the task runs, because its process may die before it finishes.
+ * @returns whether a later attempt started in that time. Never rejects.
  */
 export async function watchForOverlap(
   { client, name, feed, ended }: Dependencies,

@@ -20,7 +20,7 @@ export interface JobPause {
   readonly ignoredBy: readonly ElectionCandidate[];
 }
 
-/** The name of a job with this suffix is a key that exists while the job is paused. */
+/** Appended to a job's name to form the key that exists while it is paused. */
 export const pauseSuffix = '.job-pause';
 
 /**
@@ -67,7 +67,7 @@ export async function resumeJob(
     const { results } = await client.txn({ success: [op.get(pauseKey), op.get(recordKey)] }, call);
     const [paused, record] = results.map((result) => result?.kv);
     if (paused === undefined) return false;
-    // No leader may have seen the pause, and the next one may start much later.
+    // It is possible that no leader saw the pause, and the next one may start much later.
     const ended = record && resumedRecord(record, startOfPause(paused), client.clock.wall());
     const { succeeded } = await client
       .txn()

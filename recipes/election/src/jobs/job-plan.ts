@@ -12,7 +12,7 @@ export type MissedRuns = 'latest' | 'each' | 'skip';
 
 export interface Now {
   readonly wallMs: number;
-  /** With a period: the time since the last scheduled start, by the monotonic clock. */
+  /** For interval jobs: the monotonic time since the last scheduled start. */
   readonly sinceStartMs: number;
 }
 
@@ -35,18 +35,21 @@ export interface Missed {
   readonly progress: Progress;
 }
 
-/** The record has another schedule than this leader, or none. */
+/** The record's schedule is missing or differs from this leader's. */
 export interface Changed {
   readonly kind: 'changed';
   readonly progress: Progress;
 }
 
-/** The schedule of a job, as pure functions. Each `progress` is that after the step. */
+/** A job's schedule, as pure functions. Each returned `progress` is the state after the step. */
 export interface JobPlan {
   next(record: JobRecord, now: Now): Wait | Due | Missed | Changed;
-  /** Returns the scheduled time that follows that of a run. */
+  /** Returns the next scheduled time after the given one. */
   after(scheduledAt: number): number;
-  /** Returns the times until `untilMs` that a pause or a restore costs, if there are any. */
+  /**
+   * Returns the scheduled times up to `untilMs` that are skipped because of a pause or restore, if
+   * any.
+   */
   passOver(record: JobRecord, untilMs: number, why: 'paused' | 'restored'): Missed | undefined;
   /** Returns the time of a run that was requested. The later runs remain as scheduled. */
   requested(record: JobRecord, now: Now): Due | Wait;

@@ -13,14 +13,14 @@ export interface JobProblem {
     | 'late'
     | 'no-process'
     | 'clock';
-  /** For people, after the name of the job: `has failed`. */
+  /** Display text that follows the job's name, such as `has failed`. */
   readonly summary: string;
-  /** For people: `run 7: smtp is down`. */
+  /** Display text, such as `run 7: smtp is down`. */
   readonly detail: string;
   readonly since: Date | undefined;
 }
 
-/** The parts of a job's status that decide. */
+/** The job status fields needed to diagnose problems. */
 interface JobFacts {
   readonly nextAt: Date | undefined;
   readonly lastRun: RunFacts | undefined;
@@ -40,12 +40,12 @@ interface RunFacts {
   readonly retryAt?: Date | undefined;
 }
 
-/** Longer than a change of the leader, and than the usual difference between two clocks. */
+/** Allows for a leader change and typical clock skew. */
 export const toleranceMs = 60_000;
 
 /**
- * Returns why a job needs attention, the most urgent reason first. Returns no reason for a job that
- * does its work, or that somebody has paused.
+ * Returns the reasons why a job needs attention, most urgent first. Empty for a healthy or paused
+ * job.
  */
 export function jobProblems(job: JobFacts, nowMs: number = Date.now()): readonly JobProblem[] {
   if (job.pause !== undefined) return [];
@@ -70,7 +70,10 @@ function setbackOf(result: JobResult): JobProblem {
     : { kind: 'interrupted', summary: 'was interrupted', detail, since: result.startedAt };
 }
 
-/** An overlap needs attention until two later runs have a result: the first may be its other half. */
+/**
+ * An overlap is reported until two later runs have finished, because the first may be the one it
+ * overlapped with.
+ */
 function overlapOf({ history = [] }: JobFacts): JobProblem | undefined {
   const run = history
     .filter(isRun)
@@ -117,7 +120,7 @@ function clockOf({ nextAt, lastRun, schedule }: JobFacts, nowMs: number): JobPro
     const detail = `run ${lastRun.number} has a start time in the future (${lastRun.startedAt.toISOString()}); check the clocks on its host and on this machine`;
     return { kind: 'clock', summary, detail, since: undefined };
   }
-  // No run with a cron expression starts until the time that a leader has recorded has come.
+  // A cron job starts no runs until the clock reaches the time that a leader has recorded.
   if (schedule?.kind !== 'cron' || nextAt === undefined) return undefined;
   const times = CronSchedule.from(`${schedule.cron} ${schedule.timeZone}`);
   if (nextAt.getTime() <= (times?.next(nowMs + toleranceMs) ?? Infinity)) return undefined;

@@ -1,6 +1,6 @@
 /**
- * The stored form of a {@link JobRecord}. Leaders of all versions take turns on this JSON object,
- * and each drops the fields that it does not know.
+ * The stored form of a {@link JobRecord}. Leaders of different versions rewrite this JSON object,
+ * each dropping the fields it doesn't know.
  */
 import { type CallOptions, type Client, CompactedError, type KeyValue } from '@lockstep/client';
 import { objectIn } from '@lockstep/locks/internal';
@@ -26,12 +26,12 @@ import {
   withResult,
 } from './job-results.ts';
 
-/** The name of a job with this suffix is the key of its record. */
+/** Appended to a job's name to form its record key. */
 export const recordSuffix = '.last-run';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** The maximum lengths of texts, which bound the size of a record. */
+/** Maximum string lengths, which bound a record's size. */
 const lengthMax = { host: 100, ofLastRun: 1_000, ofResult: 200 };
 /** The latest time that a Date can have. */
 const timeMax = 8.64e15;
@@ -40,7 +40,7 @@ export function encodeJobRecord(record: JobRecord): string {
   const { progress, phase, pause, unreported, lastMissedAt, results, clusterId } = record;
   const run = lastAttemptOf(record);
   return JSON.stringify({
-    // Version 1.1 tells a record from a setting by these first two fields.
+    // Version 1.1 uses these first two fields to distinguish a record from a setting.
     number: run?.number ?? 0,
     startedAt: progress.kind === 'period' ? progress.startedAt : (run?.startedAt ?? 0),
     lastStartedAt: run?.lastStartedAt,
@@ -73,7 +73,7 @@ function phaseFields(phase: Phase): Fields {
   if (phase.kind === 'new' || phase.kind === 'untracked') return {};
   const { scheduledAt, startedAt, stops } = phase.run;
   const run = { scheduledAt, startedAt, ...attemptFields(phase.run), stops: stops || undefined };
-  // Earlier versions take it for a run whose leader has died, and report that.
+  // Earlier versions read this as a run whose leader died, and report it as such.
   if (phase.kind === 'stopped')
     return { runningUnder: phase.token, lastRun: { ...run, wasStopped: true } };
   if (phase.kind === 'running') {
@@ -102,7 +102,9 @@ function endFields(end: End, length: number): Fields {
   return { endedAt, error: end.error.slice(0, length), cause: end.cause?.slice(0, length) };
 }
 
-/** Returns a list instead of an object, because each run writes all results twice. */
+/**
+ * Uses an array rather than an object to save space, because every run rewrites all results twice.
+ */
 function rowOf(result: Result): readonly unknown[] {
   if (!isRun(result))
     return [result.count, result.scheduledAt, result.lastScheduledAt, result.reason];
@@ -115,7 +117,10 @@ function rowOf(result: Result): readonly unknown[] {
   return [result.number, result.scheduledAt, result.startedAt, fields];
 }
 
-/** Returns the valid parts of a record. A missing or foreign value is a job that has never run. */
+/**
+ * Parses the valid parts of a record. A missing or unrecognized value means that the job has never
+ * run.
+ */
 export function jobRecordIn(kv: Pick<KeyValue, 'wireValue'> | undefined): JobRecord {
   const fields = kv === undefined ? {} : objectIn(kv);
   return {
@@ -156,7 +161,7 @@ export async function wholeJobRecord(
   return { ...record, results: records.reduce(withResultsOf, []) };
 }
 
-/** Adds the results that the next revision of a record shows for the first time. */
+/** Adds the results that first appear in this revision of the record. */
 function withResultsOf(known: readonly Result[], record: JobRecord): readonly Result[] {
   const { phase, pause, unreported, clusterId } = record;
   if (clusterId !== undefined) return record.results;
@@ -239,7 +244,7 @@ function isMissReason(text: string): text is MissReason {
   return Object.hasOwn(missTexts, text);
 }
 
-/** Returns a number that can be a time as it is, and undefined for everything else. */
+/** Returns the value if it is a number in the valid timestamp range, and otherwise undefined. */
 export function numberIn(value: unknown): number | undefined {
   return typeof value === 'number' && Math.abs(value) <= timeMax ? value : undefined;
 }

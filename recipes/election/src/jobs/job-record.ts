@@ -16,7 +16,7 @@ export interface JobRecord {
   readonly clusterId: string | undefined;
 }
 
-/** How far the schedule has come. */
+/** The job's position in its schedule. */
 export type Progress = { readonly kind: 'none' } | CronProgress | PeriodProgress;
 
 export interface CronProgress {
@@ -32,17 +32,20 @@ export interface PeriodProgress {
   readonly everyMs: number;
   /** The start of the last scheduled run. */
   readonly startedAt: number;
-  /** The number of runs that were left out since. */
+  /** The number of runs skipped since then. */
   readonly skipped: number;
 }
 
-/** `open` and `over`: some times of the pause may have no result yet. */
+/** In `open` and `over`, some runs scheduled during the pause may not have a result yet. */
 export type PauseProgress =
   | { readonly kind: 'none' }
   | { readonly kind: 'open'; readonly since: number }
   | { readonly kind: 'over'; readonly since: number; readonly at: number };
 
-/** The state of the last run. `untracked`: its leader was of version 0.1, which records no end. */
+/**
+ * The last run's state. `untracked` means that its leader ran version 0.1, which doesn't record
+ * when runs end.
+ */
 export type Phase =
   | { readonly kind: 'new' }
   | Running
@@ -66,7 +69,10 @@ export interface Retrying {
   readonly retryAt: number;
 }
 
-/** A clean stop has ended the run. Its process may exit at once, so the next leader reports it. */
+/**
+ * A graceful shutdown ended the run. Its process may exit immediately, so the next leader reports
+ * it.
+ */
 export interface Stopped {
   readonly kind: 'stopped';
   readonly run: Attempt;
@@ -78,12 +84,12 @@ export interface Attempt {
   /** Counts the runs from 1. The attempts of a run have the same number. */
   readonly number: number;
   readonly attempt: number;
-  /** How many attempts of the run have used up no retry, because of a graceful shutdown. */
+  /** The number of attempts ended by a graceful shutdown that didn't use up a retry. */
   readonly stops: number;
-  /** With a period, and for a requested run: the start of the first attempt. */
+  /** For interval jobs and requested runs, this is when the first attempt started. */
   readonly scheduledAt: number;
   readonly startedAt: number;
-  /** The start of the run before. */
+  /** When the previous run started. */
   readonly lastStartedAt: number | undefined;
   readonly isRequested: boolean;
   readonly host: string | undefined;
@@ -125,7 +131,7 @@ export function resultOf({ lastStartedAt: _, stops: __, ...run }: Attempt, end: 
   return { ...run, ...end };
 }
 
-/** Ends a run for good. */
+/** Ends a run, with no further retries. */
 export function withEnd(record: JobRecord, run: Attempt, end: End): JobRecord {
   return {
     ...record,
@@ -149,7 +155,7 @@ export function withOverlap(
     ({ number, attempt, startedAt }) =>
       (number - run.number || attempt - run.attempt) > 0 && startedAt < endedAt,
   );
-  // After very long work, the history has only later runs.
+  // After a very long run, the history may contain only later runs.
   const marked = runs.find(({ number }) => number >= run.number);
   if (!isBeside || marked === undefined) return undefined;
   const results = record.results.map((one) =>

@@ -75,7 +75,7 @@ export function unstarted(
   return { state, reason, scheduledAt, lastScheduledAt, count };
 }
 
-/** Adds a result. It replaces that of an earlier attempt, or continues a row of missed times. */
+/** Adds a result, replacing an earlier attempt's result or extending a streak of missed runs. */
 export function withResult(results: readonly Result[], result: Result): readonly Result[] {
   if (isRun(result)) {
     const others = results.filter((one) => !isRun(one) || one.number !== result.number);
@@ -98,7 +98,7 @@ export function withDates(result: Result): JobResult {
   return { ...result, scheduledAt, startedAt, endedAt: new Date(result.endedAt) };
 }
 
-/** Returns what people should know of a result beside its state; empty for a plain success. */
+/** Returns the note to display next to a result's state. Empty for a plain success. */
 export function remarkOn(result: JobResult): string {
   const overlap = isRun(result) && result.hasOverlapped && overlapText;
   return [remarkOnState(result), overlap].filter(Boolean).join('; ');

@@ -48,7 +48,10 @@ export interface Job {
 export interface JobMemory {
   call: Call;
   restoredAt: number | undefined;
-  /** The last scheduled time of the last report, which is not repeated after a failed write. */
+  /**
+   * The latest scheduled time already reported, so that a failed write doesn't cause a duplicate
+   * report.
+   */
   reportedAt: number | undefined;
 }
 
@@ -62,13 +65,16 @@ export interface Replica {
 
 /** The delay before a failed request is retried. */
 const retryMs = 1_000;
-/** pm2 and Ctrl-C also signal the child processes, whose end a task may learn of first. */
+/**
+ * pm2 and Ctrl-C also signal child processes, so a task may see a child exit before our own signal
+ * arrives.
+ */
 const signalDelayMs = 50;
 /** While a run is overdue or the job is paused, the time between two reports doubles. */
 const reportMsMin = 10_000;
 const reportMsMax = 3_600_000;
 
-/** Takes the steps of {@link nextStep} during one term. */
+/** Executes the steps chosen by {@link nextStep} for one term. */
 export class JobRuns {
   readonly #job: Job;
   readonly #memory: JobMemory;
@@ -77,10 +83,12 @@ export class JobRuns {
   readonly #term: Term;
   /** Asks a running task to end. */
   readonly #stop: AbortSignal;
-  /** Aborts when no run may start any more: with `#stop`, or at the first step of a stop. */
+  /**
+   * Aborts when no more runs may start: together with `#stop`, or when a graceful shutdown begins.
+   */
   readonly #halt: LinkedController;
   readonly #feed: JobFeed;
-  /** When the times that a pause has cost are reported next, by the monotonic clock. */
+  /** When to next report the runs skipped by a pause, on the monotonic clock. */
   #pauseReport = { atMs: 0, afterMs: reportMsMin };
   /** The start of the period by both clocks. The wall clock identifies it in the record. */
   #period: { readonly startedAt: number; readonly ms: number } | undefined;
@@ -201,7 +209,10 @@ export class JobRuns {
     }
   }
 
-  /** Keeps the job for this process during the work, also if the term is lost or the loop blocked. */
+  /**
+   * Keeps the job on this process while `work` runs, even if the term is lost or the event loop is
+   * blocked.
+   */
   async #holding(work: (hold: LeaseHold) => Promise<void>): Promise<void> {
     const { name, rules } = this.#job;
     const { session, key } = this.#term;
@@ -217,7 +228,7 @@ export class JobRuns {
   }
 
   async #start(step: Change, run: Attempt, keys: JobKeys, hold: LeaseHold): Promise<void> {
-    // The first hold waits for its thread.
+    // The job may have stopped while the first hold was waiting for its thread.
     if (this.#halt.signal.aborted) return;
     this.#memory.call = { kind: 'none' };
     const { progress } = step.record;
@@ -225,7 +236,8 @@ export class JobRuns {
       this.#period = { startedAt: run.startedAt, ms: this.#job.client.clock.now() };
     const written = await this.#write(step, keys);
     if (written === undefined) return;
-    // After a stop during the write, the next leader starts the run. A request has its answer.
+    // If the job stopped during the write, leave the run to the next leader. A requested run goes
+    // ahead, because the request was already answered.
     if (this.#halt.signal.aborted && step.kind === 'start')
       await this.#write({ kind: 'adopt', record: keys.record }, written);
     else await this.#call(run, written, hold);
@@ -235,10 +247,10 @@ export class JobRuns {
     this.#term.assertHeld();
     const { session } = this.#term;
     const { maxMs = Infinity } = this.#job;
-    // The timers of `callTask` keep the same limit, unless the task blocks them.
+    // The timers in `callTask` enforce the same limit, unless the task blocks the event loop.
     hold.limit(maxMs + session.ttlMs + session.handoverDelayMs);
     const called = await this.#perform(run, keys, hold);
-    // A term that an outage has ended does not wait for the store.
+    // Don't wait for the store if an outage ended the term.
     if (called.state !== 'interrupted' || this.#term.remainingMs() > 0 || hold.isClaimed())
       await this.#recordEnd(keys);
   }
@@ -275,7 +287,10 @@ export class JobRuns {
     return called;
   }
 
-  /** Any error counts, because a task may wrap the reason of its signal, or lose a child process. */
+  /**
+   * Any error counts, because a task may wrap its abort reason or fail because a child process was
+   * killed.
+   */
   async #isCleanStop(called: CallEnd): Promise<boolean> {
     const error = 'error' in called ? called.error : undefined;
     if (error instanceof DeadlineError && error.waitedFor === 'task') return false;
@@ -309,7 +324,7 @@ export class JobRuns {
     this.#reports.error(new Error(`${what}: ${overlapText}`), detailsOf(run));
   }
 
-  /** Has no signal, because the end of a run is also recorded after the job was stopped. */
+  /** Takes no signal, because a run's end must be recorded even after the job has stopped. */
   async #recordEnd(known: JobKeys): Promise<void> {
     for (let keys = known; ; keys = await this.#feed.read({})) {
       const step = endStep(this.#viewOf(keys));
@@ -332,7 +347,7 @@ export class JobRuns {
     }
   }
 
-  /** Waits for the end of a call. While the next run is due, reports that now and then. */
+  /** Waits for the task to finish, reporting periodically while the next run is overdue. */
   async #supervise(
     call: Promise<CallEnd>,
     run: Attempt,
@@ -362,7 +377,7 @@ export class JobRuns {
     }
   }
 
-  /** Records and reports the times that the running task has cost. */
+  /** Records and reports the runs missed because the task is still running. */
   async #recordBlocked(): Promise<void> {
     for (;;) {
       const keys = await this.#feed.read({});
@@ -412,7 +427,7 @@ export class JobRuns {
       step.kind === 'start on request' && keys.request
         ? answerTo(keys.request, step.run)
         : undefined;
-    // How a call has ended is true whoever leads now.
+    // A task's outcome is valid no matter who is the leader now.
     const { succeeded, header } = await (step.kind === 'end' ? client.txn() : this.#term.txn())
       .if(...conditions, ...(answer?.conditions ?? []))
       .do(op.put(key, encodeJobRecord(record)), ...(answer?.writes ?? []))
@@ -428,7 +443,7 @@ function endOf(called: CallEnd, endedAt: number): End {
   return { state: 'failed', endedAt, error: textOf(error), cause: causeTextOf(error) };
 }
 
-/** Returns the report of a last run that was scheduled for a time after that of this host. */
+/** Returns the error for a last run whose scheduled time is ahead of this host's clock. */
 function clockError(name: string, aheadMs: number): Error {
   const seconds = Math.round(aheadMs / 1_000);
   return new Error(

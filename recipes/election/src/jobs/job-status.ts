@@ -114,9 +114,9 @@ export function jobExists(
 }
 
 /**
- * A job may move from a program to a crontab, or back, so one name can have a record of each kind.
- * Returns both if both exist, the job of the program first.
- * @throws InvalidError if the name is invalid; any error of a read.
+ * A job can move between a program and a crontab, so a name may have a record of each kind. If so,
+ * returns both, with the program's job first.
+ * @throws InvalidError if the name is invalid, or any read error.
  */
 export async function jobsNamed(
   client: Client,
@@ -212,7 +212,7 @@ function timesOf(progress: Progress): Pick<JobStatus, 'nextAt' | 'schedule'> {
   }
 }
 
-/** @param token that of the process that may run the task now. */
+/** @param token the fencing token of the process currently allowed to run the task. */
 function runsOf(
   record: JobRecord,
   token: number | undefined,
@@ -224,8 +224,8 @@ function runsOf(
     .filter(isFinal)
     .reverse()
     .sort((a, b) => b.scheduledAt - a.scheduledAt);
-  // An interruption with a retry is part of a usual deploy. For the times that a slow run has
-  // cost, the result of that run counts.
+  // An interruption followed by a retry is normal during a deploy. For runs missed because of a
+  // slow run, that run's result counts instead.
   const last = results.findLast((one) =>
     isRun(one)
       ? one.state === 'failed' || isFinal(one)

@@ -36,27 +36,29 @@ export type Call =
       readonly at: number;
       /** Whether the task has finished its work, so that no retry follows. */
       readonly isDone: boolean;
-      /** Whether the task has ended while its process was being stopped, and still led. */
+      /**
+       * Whether the task ended during a graceful shutdown, while its process was still the leader.
+       */
       readonly isCleanStop: boolean;
     };
 
-/** Everything that a step depends on, beside the time. */
+/** Everything that a step depends on, except the time. */
 export interface JobView {
   readonly rules: JobRules;
   readonly record: JobRecord;
   /** Undefined unless the job is paused. */
   readonly pausedAt: number | undefined;
-  /** Whether somebody waits for an extra run. */
+  /** Whether an extra run has been requested. */
   readonly isRequested: boolean;
-  /** Whether a task that has lost its lease still works. */
+  /** Whether a task that lost its lease is still running. */
   readonly isClaimed: boolean;
   readonly clusterId: string;
   /** The fencing token of this leader. */
   readonly token: number;
   readonly call: Call;
-  /** When this process has noticed a restore of the store that it has not dealt with yet. */
+  /** When this process detected a store restore that it hasn't handled yet. */
   readonly restoredAt: number | undefined;
-  /** The time until the next report of the times that a pause costs. */
+  /** The time until runs skipped by a pause are next reported. */
   readonly pauseReportInMs: number;
 }
 
@@ -70,7 +72,7 @@ export type Change = { readonly record: JobRecord } & (
 
 export type Step = Wait | Change | { readonly kind: 'call'; readonly run: Attempt };
 
-/** A task that stops its own process must not run for ever. */
+/** A task that shuts down its own process must not be retried forever. */
 const stopsMax = 10;
 
 /** Returns one step. Each makes at most one write, so the next leader can continue after any. */
@@ -93,15 +95,15 @@ export function nextStep(view: JobView, now: Now): Step {
   if (record.clusterId === undefined && phase.kind !== 'new') return { kind: 'adopt', record };
   const step = pauseStep(view, now) ?? scheduledStep(view, now);
   if (!view.isRequested) return step;
-  // Runs that follow each other directly leave no gap for an extra run.
+  // Back-to-back runs leave no gap for an extra run.
   if (step.kind === 'start' && followsDirectly(view, now))
     return { ...step, kind: 'start on request' };
   return step.kind === 'wait' ? requestedStep(view, now) : step;
 }
 
 /**
- * Returns the step that records how this process's call has ended, if the record lacks that. Only
- * this step is also taken after the end of a term.
+ * Returns the step that records the outcome of this process's task, if it isn't recorded yet. This
+ * is the only step that can run after the term has ended.
  */
 export function endStep({ record, call, rules }: JobView): Change | undefined {
   const { phase } = record;
@@ -116,7 +118,8 @@ export function endStep({ record, call, rules }: JobView): Change | undefined {
     return { kind: 'end', run, record: withEnd(withOverlap(record, run, at) ?? record, run, end) };
   if (!isSameAttempt(phase.run, run)) return undefined;
   if (phase.kind === 'retrying') {
-    // The next leader has planned the retry while the task still worked. It must not count as late.
+    // The next leader scheduled the retry while the task was still running, so the retry must not
+    // count as late.
     if (at <= phase.retryAt) return undefined;
     return { kind: 'end', run, record: withRetry(record, phase.run, end, at + rules.retryDelayMs) };
   }
@@ -152,7 +155,10 @@ export function isRetried(call: Extract<Call, { kind: 'ended' }>, rules: JobRule
   return !isDone && (hasRetry(run, rules) || (isCleanStop && isFreeStop(run, rules, at)));
 }
 
-/** Returns whether a graceful shutdown at this time uses up no retry. */
+/**
+ * Returns whether an attempt ended by a graceful shutdown at this time is exempt from the retry
+ * limit.
+ */
 function isFreeStop(run: Attempt, rules: JobRules, at: number): boolean {
   return rules.retries > 0 && run.stops < stopsMax && at < rules.plan.after(run.scheduledAt);
 }
@@ -201,7 +207,9 @@ function dropRetry(record: JobRecord, { run, end }: Retrying): Change {
   return { kind: 'drop retry', run, record: withEnd(record, run, end) };
 }
 
-/** Returns undefined if the job is not paused, and all times of its last pause have a result. */
+/**
+ * Returns undefined if the job is not paused and every run skipped by its last pause has a result.
+ */
 function pauseStep(view: JobView, now: Now): Step | undefined {
   const { record, rules, pausedAt, isRequested, pauseReportInMs } = view;
   const { pause } = record;
@@ -225,7 +233,7 @@ function pauseStep(view: JobView, now: Now): Step | undefined {
   return next.kind === 'wait' ? next : { kind: 'wait', ms: Infinity };
 }
 
-/** Returns the times that were already missed at an earlier time. */
+/** Returns the runs that had already been missed as of `wallMs`. */
 function missedBy({ record, rules }: JobView, wallMs: number, now: Now): Missed | undefined {
   const next = rules.plan.next(record, setBack(now, wallMs));
   return next.kind === 'missed' ? next : undefined;

@@ -7,7 +7,10 @@ export interface PeriodOptions {
   readonly missed: MissedRuns;
 }
 
-/** Starts a run once per period. Only `skip` and a restore leave a run out; otherwise it is late. */
+/**
+ * Starts a run once per interval. Runs are dropped only with `skip` or after a restore; otherwise
+ * they start late.
+ */
 export class PeriodPlan implements JobPlan {
   readonly #options: PeriodOptions;
 

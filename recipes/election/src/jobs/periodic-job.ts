@@ -116,7 +116,7 @@ interface JobRunOptions extends Pick<RunOptions, 'signal'> {
 /** A call of `run`. */
 interface ActiveRun {
   readonly end: LinkedController;
-  /** The task, which cannot wait for its own end. */
+  /** The task's context, used to keep the task from waiting for itself. */
   readonly context: Run;
   readonly running: Promise<void>;
 }
@@ -331,7 +331,7 @@ function timesOf(
   return { plan: new CronPlan({ schedule, startWithinMs, missed }), startWithinMs };
 }
 
-/** Beside `everyMs`, an undefined `cron` counts as omitted. */
+/** If `everyMs` is set, an undefined `cron` counts as omitted. */
 function isCronJob(options: PeriodicJobOptions | CronJobOptions): options is CronJobOptions {
   const { cron, everyMs } = (options ?? {}) as Partial<CronJobOptions>;
   return cron !== undefined || (everyMs === undefined && Object.hasOwn(options ?? {}, 'cron'));

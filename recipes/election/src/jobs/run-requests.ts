@@ -9,9 +9,12 @@ export interface StartedRun {
   readonly startedAt: Date;
 }
 
-/** Returns the prefix of the keys of requests. Each request has a lease, and its value becomes the answer. */
+/**
+ * Returns the key prefix for run requests. Each request has a lease, and the leader answers by
+ * overwriting its value.
+ */
 export function requestsPrefixOf(name: string): string {
-  // The last part tells requests from the keys of a lock or job with the name `<name>.run-now`.
+  // The last segment distinguishes requests from the keys of a lock or job named `<name>.run-now`.
   return `${name}.run-now/request-`;
 }
 

@@ -36,14 +36,16 @@ export interface TaskCall {
 }
 
 /**
- * Knows which tasks really ran, and judges the history that users see:
+ * Tracks which tasks really ran, and checks the history that users see:
  *
- * - Each scheduled time has one result, which is true and does not change.
- * - No attempt starts twice. Only a fault repeats work that was done.
- * - A run fails or stays interrupted only after all its retries, and then `onError` is told. A graceful
- *   shutdown before the next scheduled time uses up no retry, even if it cuts the task off.
- * - No task starts beside another whose process can reach the store. The history shows other overlaps.
- * - A process starts no task after its signal.
+ * - Each scheduled time has one result, which is accurate and never changes.
+ * - No attempt starts twice. Completed work is repeated only after a fault.
+ * - A run fails or stays interrupted only after all its retries, and `onError` is then called. A
+ *   graceful shutdown before the next scheduled time doesn't use up a retry, even if it cuts the
+ *   task off.
+ * - No task overlaps with one whose process can reach the store. The history shows all other
+ *   overlaps.
+ * - A process starts no task after receiving its signal.
  */
 export class JobLedger {
   readonly retries: number;

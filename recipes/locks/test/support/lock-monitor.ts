@@ -15,7 +15,7 @@ export interface Flow {
   waits?: { readonly lock: string; readonly since: number } | undefined;
 }
 
-/** Clients may get into a queue in another order than that of their calls. */
+/** Clients may join a queue in a different order than they made their calls. */
 const orderMs = 100;
 
 /** The calls of a wait, with the release and a write of the work, on average. */

@@ -49,7 +49,7 @@ class LockService {
   readonly monitor: LockMonitor;
   finished = 0;
   #isOpen = true;
-  /** Whether some requests take locks in any order, which is a fault of the service. */
+  /** Whether some requests take locks in arbitrary order, which is a bug in the service. */
   readonly #isCareless: boolean;
   readonly #pools = new Map<Replica, Pool>();
 

@@ -1,4 +1,7 @@
-/** Writes the result of a step before the reboot, which others may have overtaken. */
+/**
+ * Records the result of a pre-reboot step, unless another process has moved the host on in the
+ * meantime.
+ */
 import { type Compare, InvalidError } from '@lockstep/client';
 import { type Holder, isHolding, type RegisteredHost } from '../policy/records/phases.ts';
 import type { Step } from '../policy/steps/step.ts';
@@ -12,8 +15,8 @@ export function isAtStepOf(own: Holder, { phase }: RegisteredHost, context: Agen
 }
 
 /**
- * Changes the record if the host is still at the step of `own`. Logs a change that is no longer
- * permitted, without an error.
+ * Updates the record if the host is still at the same step as `own`. A change that is no longer
+ * allowed is logged rather than thrown.
  * @returns whether the change was written.
  */
 export async function advance(

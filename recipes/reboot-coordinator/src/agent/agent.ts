@@ -42,7 +42,7 @@ export class Agent {
   readonly #requestUpdates = new RequestUpdates();
   readonly #outage: Outage;
   #machine: MachineFacts = {};
-  /** Whether the host has reported a change since its sources were last asked. */
+  /** Whether the host has reported a change since its sources were last polled. */
   #isPollDue = false;
   #member: string | undefined;
   #isRunning = false;
@@ -71,7 +71,7 @@ export class Agent {
     const syncing = this.#clock.keep(finished.signal);
     const instance = `${this.#clock.now()}-${Math.floor(this.#client.clock.random() * 1e9)}`;
     let recordedStop: Promise<void> | undefined;
-    // Until the host has registered, the record of the previous run must stay as it is.
+    // Until the host has registered, keep what the previous run recorded about its shutdown.
     const recordStop = (): void => {
       if (signal.aborted && this.#hasRegistered)
         recordedStop = this.#settings.host
@@ -128,7 +128,8 @@ export class Agent {
       const own = record.latest ?? (await record.read());
       await endFulfilledOrder(own, bootedAt, { store: this.#store, until });
       this.#outage.end();
-      // With too few rights, the host would reboot and then keep its slot.
+      // With insufficient permissions, the host would reboot and then be unable to release its
+      // slot.
       if (!isHolding(own.phase)) await this.#store.checkRelease(own, { signal: until });
       let isLeaving = false;
       const context: AgentContext = {
@@ -198,9 +199,10 @@ export class Agent {
       );
     } catch (error) {
       if (!(error instanceof InvalidError)) throw error;
-      // A record that cannot be read refuses nobody. This throws for it, and the agent tries again.
+      // An unreadable record is no reason to reject the host. In that case this read throws, and
+      // the agent retries.
       await this.#store.read(facts.id, { signal: record.signal });
-      // If this write fails, the next start of the agent repeats it.
+      // If this write fails, the agent retries it at its next start.
       await record.change((was) => refused(was, all(was), this.#clock.now())).catch(() => {});
       throw new HostRefusedError(error.message);
     }
@@ -238,7 +240,8 @@ export class Agent {
   /** Keeps the request and the health of a host without a slot up to date, until the next poll. */
   async #rest(own: RegisteredHost, context: AgentContext): Promise<void> {
     if (own.isDrained === true) await this.#undrain(own, context);
-    // The record of a host that holds a slot keeps its group, zone and hardware. Apply the changes now.
+    // Changes to the group, zone and hardware are deferred while the host holds a slot, so apply
+    // them now.
     const { group, zone } = this.#settings;
     const hasNewHardware = own.hardware !== hardwareOf(this.#machine, own);
     if (own.group !== group || own.zone !== zone || hasNewHardware) {
@@ -249,7 +252,10 @@ export class Agent {
     await this.#checkUntilPoll(context);
   }
 
-  /** Runs the checks while a slow source runs, because other hosts may wait for their result. */
+  /**
+   * Keeps running the health checks during a slow poll, because other hosts may be waiting for the
+   * result.
+   */
   async #checkDuring(task: Promise<void>, context: AgentContext): Promise<void> {
     const over = new LinkedController(context.until);
     const { signal } = over;
@@ -265,13 +271,16 @@ export class Agent {
     for (const result of results) if (result.status === 'rejected') throw result.reason;
   }
 
-  /** Runs the checks until the sources are due, or another process has changed more than to ask for the checks. */
+  /**
+   * Runs the health checks until the next poll is due, or another process makes a change other than
+   * requesting a rerun.
+   */
   async #checkUntilPoll(context: AgentContext): Promise<void> {
     const { record, identity, until } = context;
     const { clock } = this.#client;
     const { pollMs, checkEveryMs } = this.#settings;
     const polledAt = clock.now();
-    // An installation changes its files many times a second.
+    // Throttled, because an installation changes the watched files many times a second.
     const pollAt = (): number =>
       polledAt + (this.#isPollDue ? Math.min(checkEveryMs, pollMs) : pollMs);
     let own = await record.read();
@@ -315,8 +324,9 @@ export class Agent {
 }
 
 /**
- * Returns the hardware id to register: the recorded one if it is another form of this machine's id, or if this machine
- * has the disk of the host that went down with the slot, so that its mainboard was replaced.
+ * Returns the hardware ID to register. The recorded ID is kept if it is another form of this
+ * machine's ID, or if this machine has the disk of the host that went down with the slot (its
+ * motherboard was replaced).
  */
 function hardwareOf(
   { hardware, hardwareAliases = [], lastReboot }: MachineFacts,

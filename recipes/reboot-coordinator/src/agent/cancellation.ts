@@ -1,4 +1,4 @@
-/** The one signal by which a drain learns that no reboot will follow. */
+/** Provides the single signal that tells a drain that its reboot has been canceled. */
 import { pause } from '@lockstep/client';
 import { LinkedController } from '@lockstep/client/internal';
 import type { Holder } from '../policy/records/phases.ts';
@@ -12,7 +12,7 @@ export const notPermitted = 'the reboot was no longer allowed';
 /** Aborts when the agent's session ends, the slot is released, or the reboot is no longer permitted. */
 export class Cancellation {
   readonly signal: AbortSignal;
-  /** Why the reboot was called off during the drain. */
+  /** Why the reboot was canceled during the drain. */
   why: string | undefined;
   readonly #controller: LinkedController;
   readonly #own: Holder;
@@ -25,7 +25,7 @@ export class Cancellation {
     this.signal = this.#controller.signal;
   }
 
-  /** Follows the records of the host until the drain has ended. */
+  /** Watches the host's records until the drain ends. */
   async during<Result>(drain: Promise<Result>): Promise<Result> {
     const { record, settings, until } = this.#context;
     let isOver = false;
@@ -65,7 +65,7 @@ export class Cancellation {
       return await whyNotOrdered(own, context);
     } catch (error) {
       if (error instanceof HostRefusedError) return error.message;
-      // The drain goes on while the store is away.
+      // The drain continues while the store is unreachable.
       await pause(context.store.client.clock, context.settings.checkEveryMs, context.until);
       return undefined;
     }

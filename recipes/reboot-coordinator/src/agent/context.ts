@@ -28,7 +28,7 @@ export interface AgentContext {
   readonly until: AbortSignal;
   /** Aborts when the agent is stopped. */
   readonly stopped: AbortSignal;
-  /** Closes the session on purpose, because the host goes down. */
+  /** Closes the session deliberately, because the host is about to go down. */
   endSession(): Promise<void>;
 }
 
@@ -39,7 +39,10 @@ export function checksOf(policy: GroupPolicy | undefined, id: string): string[] 
   return (policy?.checks ?? []).map((check) => check.replaceAll('{id}', id));
 }
 
-/** Reads the policy of the host's group, and tells the host its balancers. @throws as `readPolicy`. */
+/**
+ * Reads the group's policy and passes its stats pages to the host. @throws the same errors as
+ * `readPolicy`.
+ */
 export async function policyOf(
   { group }: RegisteredHost,
   { store, settings, until }: AgentContext,
@@ -49,7 +52,7 @@ export async function policyOf(
   return policy;
 }
 
-/** Returns the statistics pages of each group; none for a host that reads no pages. */
+/** Returns each group's stats page URLs, or none if this host doesn't read stats pages. */
 export async function pagesOfGroups({
   abilities,
   store,
@@ -65,11 +68,14 @@ export interface Examination {
   readonly checks: readonly string[];
   /** The services that must run. */
   readonly services: readonly string[] | undefined;
-  /** Whether a decision waits for the result. */
+  /** Whether a decision depends on the result, which must then be fresh. */
   readonly isDecisive: boolean;
 }
 
-/** Runs the checks, and then looks at the balancers. Returns undefined if the host serves. */
+/**
+ * Runs the health checks, then verifies that the host is in rotation. Returns undefined if all is
+ * well.
+ */
 export async function examine(
   { checks, services = [], isDecisive }: Examination,
   { settings: { host }, until }: AgentContext,
@@ -99,12 +105,18 @@ export async function changeInSlot(
   );
 }
 
-/** Returns whether an operator has paused the host. Its faults then say nothing about an update. */
+/**
+ * Returns whether an operator has paused the host, in which case its failures aren't blamed on an
+ * update.
+ */
 export async function isUnderRepair(id: string, { store, until }: StoreAccess): Promise<boolean> {
   return (await store.client.get(store.keys.hostPause(id), { signal: until })) !== undefined;
 }
 
-/** Returns what `verifying` needs to know. The canary time is the longest that a group waits for this one. */
+/**
+ * Returns the input for `markVerifying`. The canary period is the longest of all groups that use
+ * this one as their canary.
+ */
 export async function newBootOf(own: Holder, context: AgentContext): Promise<Omit<NewBoot, 'at'>> {
   const { store, until, bootId, version } = context;
   const times = [...(await store.readPolicies({ signal: until })).values()]
@@ -114,7 +126,10 @@ export async function newBootOf(own: Holder, context: AgentContext): Promise<Omi
   return { grant: own.phase.slot.id, bootId, version, canaryForMs };
 }
 
-/** Makes the kernel of a green host the default. If that fails, the next boot starts the kernel before, which worked too. */
+/**
+ * Makes a healthy host's kernel the default. If that fails, the next boot uses the previous kernel,
+ * which also worked.
+ */
 export async function keepKernel({ settings }: Pick<AgentContext, 'settings'>): Promise<void> {
   const kept = await settings.host.trialBoot?.keep();
   if (kept?.isDone === false) settings.onEvent(`cannot make this kernel the default: ${kept.why}`);

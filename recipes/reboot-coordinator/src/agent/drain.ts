@@ -1,4 +1,4 @@
-/** The steps from the grant to the permission to install or to reboot. */
+/** The agent's steps from getting a slot until it is cleared to install or reboot. */
 
 import { compare } from '@lockstep/client';
 import { LinkedController } from '@lockstep/client/internal';
@@ -20,16 +20,21 @@ import { noteDoubt, obstacleFor } from './request-updates.ts';
 import { checkBeforeDrain, checkLastServer, watchLastServer } from './spares.ts';
 import { holdBackStopped, versionPermitted, wouldBootStopped } from './stopped.ts';
 
-/** Enough for the election of a coordinator, its conditions, and the answers of other hosts. */
+/**
+ * Long enough to elect a coordinator, check its conditions and have other hosts rerun their checks.
+ */
 const verdictMsMax = 2 * 60_000;
 
 type Objection = Pick<Verdict, 'whyNot' | 'suspects'>;
 
-/** Notes which services run and which backends use the host, and takes up the slot. */
+/**
+ * Records the running services and the backends that use the host, then enters the `draining`
+ * phase.
+ */
 export async function begin(own: Holder, context: AgentContext): Promise<void> {
   const { record, store, settings, until } = context;
   const { id: grant, startBy } = own.phase.slot;
-  // The coordinator does the same, unless its clock is wrong.
+  // The coordinator also expires unused slots, unless its clock is wrong.
   if (store.clock.now() > startBy) {
     await advance(own, context, unused);
     return;
@@ -52,18 +57,18 @@ export async function begin(own: Holder, context: AgentContext): Promise<void> {
     return giveUp(own, { cause: 'fault', reason }, context);
   }
   settings.onEvent(`slot ${grant} granted; draining`);
-  // The slot may have come before the agent's poll has seen the order.
+  // The slot may have been granted before the agent's poll saw the operator's request.
   const given = await orderOf(own.id, context);
   const isHeldUp = given && (await wouldBootStopped(await holdBackStopped(context), context));
   const order = isHeldUp ? undefined : given;
-  // A service that the last update has killed must run after this one.
+  // A service that the previous update broke must be running again after this one.
   const names = [...new Set([...services.names, ...(own.services ?? [])])];
   await advance(own, context, (host, at) =>
     draining(order === undefined ? host : withoutPackages(host, order), grant, at, names, report),
   );
 }
 
-/** An order asks only for a reboot. */
+/** A manual reboot doesn't install updates. */
 function withoutPackages(host: RegisteredHost, order: Order): RegisteredHost {
   const { phase } = host;
   if (phase.kind !== 'granted' || phase.request.packages === undefined) return host;
@@ -76,7 +81,7 @@ function withoutPackages(host: RegisteredHost, order: Order): RegisteredHost {
   return { ...host, phase: { ...phase, request } };
 }
 
-/** Drains the host, and asks for the verdict. An agent that was restarted repeats the drain. */
+/** Drains the host and requests the recheck. A restarted agent repeats the drain. */
 export async function drain(own: Holder, context: AgentContext): Promise<void> {
   const { until, record } = context;
   const cancellation = new Cancellation(own, context);
@@ -116,7 +121,8 @@ async function whyNeededBeforeDrain(
   context: AgentContext,
 ): Promise<string | undefined> {
   const { slot, request } = own.phase;
-  // An agent of 1.3 waits for earlier slots in this phase, and may have been upgraded meanwhile.
+  // A 1.3 agent waits for earlier slots in this phase, and may have been upgraded while it was
+  // waiting.
   const isInherited = slot.backends !== undefined && request.backends === undefined;
   const inherited = isInherited ? await checkBeforeDrain(own, context) : {};
   const { fault, shortage = fault } = await checkLastServer(own, context, context.until);
@@ -147,7 +153,10 @@ async function drainBesideSpares(
   }
 }
 
-/** Returns the function by which a drain shows for what it waits. The coordinator may then call it off. */
+/**
+ * Returns the callback that records what the drain is waiting for. The coordinator may cancel a
+ * waiting drain.
+ */
 function showWait(own: Holder, context: AgentContext): OnWait {
   const { store, settings } = context;
   const show: OnWait = async (wait) => {
@@ -161,7 +170,7 @@ function showWait(own: Holder, context: AgentContext): OnWait {
   return (wait) => {
     if (wait !== undefined)
       settings.onEvent(`waiting up to ${durationText(wait.ms)} for ${wait.what}`);
-    // The drain goes on if the store is away.
+    // The drain continues if the store is unreachable.
     return show(wait).catch(() => {});
   };
 }
@@ -173,8 +182,8 @@ async function hasRedCheck(own: Holder, context: AgentContext): Promise<boolean>
 }
 
 /**
- * Writes that the host installs or reboots now. Returns false if the host, its group or the fleet
- * was paused or stopped since the verdict. Rejects if the store is unreachable.
+ * Records that the host is about to install or reboot. Returns false if a pause, a halted rollout
+ * or a blocked version has ruled that out since the recheck. Rejects if the store is unreachable.
  */
 async function takePermission(own: Holder, context: AgentContext): Promise<boolean> {
   const { keys } = context.store;
@@ -186,7 +195,7 @@ async function takePermission(own: Holder, context: AgentContext): Promise<boole
   return advance(own, context, (host, at) => next(host, slot.id, at), [...stops, ...order]);
 }
 
-/** Returns what speaks against the reboot after the drain, which may have taken long. */
+/** Checks that the reboot is still allowed, because the drain may have taken a long time. */
 async function decideAgain(own: Holder, context: AgentContext): Promise<Objection> {
   const { store, until, record } = context;
   let whyNot = await ownObjection(own, context);
@@ -223,7 +232,7 @@ async function askForVerdict(own: Holder, context: AgentContext): Promise<Object
   return { whyNot: `no coordinator made a decision within ${durationText(verdictMsMax)}` };
 }
 
-/** Returns what speaks against the reboot, as far as the agent knows it without the coordinator. */
+/** Returns any reason not to reboot that the agent can find without the coordinator. */
 async function ownObjection(own: Holder, context: AgentContext): Promise<string | undefined> {
   return (
     (await whyNotOrdered(own, context)) ??
@@ -233,8 +242,8 @@ async function ownObjection(own: Holder, context: AgentContext): Promise<string 
 }
 
 /**
- * Returns why the host must not reboot yet if it was not the last of its group when it got the
- * slot, and is now. An ordered host does not wait for the others.
+ * Returns a reason to wait if, since getting its slot, the host has become the one that must reboot
+ * last. Manual reboots are exempt.
  */
 async function becameLast(
   { id, phase }: Holder,

@@ -1,4 +1,7 @@
-/** The phase `fallingBack`: a host leaves a kernel that has failed its trial. It holds its slot, so it needs no permission. */
+/**
+ * The `fallingBack` phase: the host reboots out of a kernel that failed its trial boot. It still
+ * holds its slot, so it needs no approval.
+ */
 import { type Clock, pause } from '@lockstep/client';
 import type { Holder } from '../policy/records/phases.ts';
 import { type AgentContext, factsOf, isUnderRepair } from './context.ts';
@@ -8,18 +11,18 @@ import type { AgentSettings } from './options.ts';
 interface FallBackOptions {
   readonly clock: Clock;
   readonly signal: AbortSignal;
-  /** Asked after the drain, which may take minutes. */
+  /** Called after the drain, which may take minutes. */
   isStillWanted(): Promise<boolean>;
 }
 
-/** Returns whether the host is on trial and can leave its kernel, and no person is at work on it. */
+/** Returns whether the host is on a trial boot, has a kernel to fall back to, and is not paused. */
 export async function mayFallBack(context: AgentContext): Promise<boolean> {
   const { id, host } = context.settings;
   if (!(await host.trialBoot?.isOnTrial()) || (await host.trialBoot?.obstacle())) return false;
   return !(await isUnderRepair(id, context));
 }
 
-/** The step of a host whose record says that it falls back. */
+/** The step for the `fallingBack` phase. */
 export function leaveTrial(own: Holder, context: AgentContext): Promise<void> {
   return fallBack(factsOf(own), context.settings, {
     clock: context.store.client.clock,
@@ -29,14 +32,14 @@ export function leaveTrial(own: Holder, context: AgentContext): Promise<void> {
   });
 }
 
-/** Resolves if the reboot is called off, or the host has not gone down in time. */
+/** Resolves only if the reboot is canceled or the host doesn't go down in time. */
 export async function fallBack(
   facts: HookFacts,
   { host, onEvent, leaveWithinMs, pollMs }: AgentSettings,
   { clock, signal, isStillWanted }: FallBackOptions,
 ): Promise<void> {
   onEvent('rebooting into the last working kernel');
-  // A kernel without a network cannot drain, and serves nothing.
+  // A failed drain is tolerated: a kernel without networking can't drain, but isn't serving either.
   const drained = await host.drain(facts, signal);
   if (signal.aborted) return;
   if (!(await isStillWanted())) return onEvent('the reboot was canceled');

@@ -1,4 +1,4 @@
-/** The one way in which a host ends its slot without the reboot that it was granted for. */
+/** Handles every case in which an agent gives up its slot without rebooting. */
 
 import { pause } from '@lockstep/client';
 import { durationText } from '../policy/duration-text.ts';
@@ -16,9 +16,9 @@ export interface GivingUp {
   /**
    * | cause | meaning | checks after the undrain | then the host |
    * | --- | --- | --- | --- |
-   * | `objection` | the host may not reboot now | the services | waits, and proves its health anew |
-   * | `fault` | a command has failed | all | waits, after a pause |
-   * | `overdue` | the host has not gone down in time | all | has failed |
+   * | `objection` | the host may not reboot now | the services | waits, and reruns its checks |
+   * | `fault` | a command failed | all | waits, after a pause |
+   * | `overdue` | the host didn't go down in time | all | has failed |
    */
   readonly cause: 'objection' | 'fault' | 'overdue';
   readonly reason: string;
@@ -32,7 +32,7 @@ export async function giveUp(own: Holder, what: GivingUp, context: AgentContext)
   const { slot, request } = own.phase;
   const grant = slot.id;
   if (slot.installed !== undefined) {
-    // The new packages need their checks. The host asks for the reboot with another slot.
+    // The new packages still need verifying. The host will request another slot for the reboot.
     settings.onEvent(`reboot postponed: ${reason}`);
     const boot = await newBootOf(own, context);
     await advance(own, context, (host, at) => ({ ...verifying(host, { ...boot, at }), reason }));
@@ -42,7 +42,7 @@ export async function giveUp(own: Holder, what: GivingUp, context: AgentContext)
   const fault = await faultAfterUndrain(own, cause, context);
   if (until.aborted) return;
   const order = await orderOf(own.id, context);
-  // An objection itself holds the host back. Only one that comes and goes needs a pause.
+  // An objection already keeps the host waiting, so only a recurring one needs a retry pause.
   const isFree = cause === 'objection' && (request.gaveBack === undefined || fault !== undefined);
   const pauseMs = isFree ? 0 : retryPause.next(order?.at);
   if (fault !== undefined || cause === 'overdue') {
@@ -84,7 +84,10 @@ export async function yieldSlot(
   );
 }
 
-/** An order that seemed newer would start the next attempt at once. */
+/**
+ * Returns a time after the operator's request, because a request that looked newer would trigger an
+ * immediate retry.
+ */
 function nowAfter(order: Order | undefined, { store }: AgentContext): number {
   return Math.max(store.clock.now(), (order?.at ?? 0) + 1);
 }
@@ -102,8 +105,8 @@ async function faultAfterUndrain(
     const checked = await settings.host.check([], until);
     if (!checked.isGreen) return `a check failed: ${checked.why}`;
   }
-  // The undrain may have started a service that the update has broken. The next drain would not
-  // note that service.
+  // The undrain may have started a service that the update broke, which the next drain wouldn't
+  // record as running.
   const { services } = own.phase.slot;
   if (services === undefined) return undefined;
   const policy = await store.readPolicy(own.group, { signal: until });

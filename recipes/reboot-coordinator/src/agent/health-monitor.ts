@@ -12,31 +12,37 @@ import {
   keepKernel,
 } from './context.ts';
 
-/** A single red check may be a restart of a service. */
+/** A single failed check may just be a service restarting. */
 const redMin = 2;
-/** The time between two runs while nothing is in doubt. */
+/** The interval between runs while the host's health is stable. */
 const steadyMs = 10_000;
-/** No checks run without a session. A shorter gap, as during a restart of the store, does not end the host's green time. */
+/**
+ * Checks don't run without a session. A gap shorter than this, such as a store restart, doesn't
+ * reset the host's healthy time.
+ */
 const gapMsMax = 5 * 60_000;
-/** The checks may pass on a host that gets no work. */
+/** A drained host counts as down even if its checks pass. */
 const stillDrained: Red = {
   cause: 'check',
   why: 'the host is still drained because undraining keeps failing',
 };
 
 /**
- * Runs the checks of a host that holds no slot. The host is up once they have been green for the soak time, and until they
- * are red twice in a row. Meanwhile the host uses up a slot of its group, so that no other host reboots in addition.
+ * Runs the health checks while the host holds no slot. The host counts as up once they have passed
+ * for the soak period, and until they fail twice in a row. While it is down, it counts against its
+ * group's limit so that no additional host reboots.
  */
 export class HealthMonitor {
   #red = 0;
   /** Whether the last run found a failure that maintenance does not explain. */
   #isFailing = false;
   #greenSince: number | undefined;
-  /** When the checks of the proven host were last green, also in an earlier session. */
+  /**
+   * When the checks last passed while the host counted as up, in this session or an earlier one.
+   */
   #provenAt = Number.NEGATIVE_INFINITY;
 
-  /** Begins the soak time anew. */
+  /** Restarts the soak period. */
   newSession(): void {
     this.#red = 0;
     this.#greenSince = undefined;
@@ -88,7 +94,10 @@ export class HealthMonitor {
     return write(undefined, context, (this.#greenSince ?? now) <= this.#provenAt + gapMsMax);
   }
 
-  /** A service may restart while an operator has taken its host out of rotation, unless it was already failing. */
+  /**
+   * Tolerates a service restart while an operator has the host out of rotation, unless the service
+   * was already failing.
+   */
   async #examine(
     { health }: RegisteredHost,
     examination: Examination,
@@ -105,13 +114,16 @@ export class HealthMonitor {
   }
 }
 
-/** The reason of a red check may differ with each run. That of a balancer names the next step. */
+/**
+ * Ignores a check's message, which may differ on every run. A load balancer's message matters
+ * because it says what to do next.
+ */
 function isNews(found: Red, shown: Red): boolean {
   if (found.cause !== shown.cause) return true;
   return found.cause !== 'check' && !found.why.startsWith(shown.why);
 }
 
-/** A balancer that leaves the host out says nothing about the update, and neither does a host under repair. */
+/** Neither being out of rotation nor failing while under repair counts against the update. */
 async function followCanaryPeriod(
   own: RegisteredHost,
   found: Red | undefined,

@@ -308,7 +308,10 @@ export interface Host {
 /** The version recorded when the host cannot determine its own. Never matches a target version. */
 export const unknownVersion = 'unknown';
 
-/** Adds what a host of a program's own leaves out: optional methods, and reasons, which records need. */
+/**
+ * Wraps a user-supplied `Host`, filling in the optional methods and any missing reasons, which
+ * records require.
+ */
 export class CompleteHost implements Host {
   readonly #host: Host;
 
@@ -441,7 +444,7 @@ export class CompleteHost implements Host {
   }
 }
 
-/** An invalid value in the host's record would stop every reboot in the fleet. */
+/** An invalid value in the host's record would hold up every reboot in the fleet. */
 function storable(backends: readonly Backend[]): Backend[] {
   return backends.map(({ name, spares, isUsed }) => ({
     name: String(name) || 'unnamed',

@@ -20,10 +20,10 @@ export interface IdentityClaim {
   readonly machine: Omit<Parameters<typeof cloned>[1], 'bootId'>;
 }
 
-/** An agent's exclusive claim to the id of its host, held by a session. */
+/** An agent's exclusive claim to its host ID, held through a session. */
 export class Identity {
   readonly session: Session;
-  /** A condition for all writes of the agent: the claim is unchanged. */
+  /** Guards all of the agent's writes: the claim must be unchanged. */
   readonly isOurs: Compare;
 
   constructor(session: Session, isOurs: Compare) {
@@ -44,9 +44,10 @@ export class Identity {
 const pollMs = 1_000;
 
 /**
- * Claims the id of the host for this agent. Replaces the claim of an earlier run in the same boot immediately, and
- * waits for a claim of another boot to expire.
- * @throws HostRefusedError when another live machine uses the same id; the signal's reason, or any error of a call.
+ * Claims the ID of the host for this agent. Replaces the claim of an earlier run in the same boot
+ * immediately, and waits for a claim of another boot to expire.
+ * @throws HostRefusedError when another live machine uses the same ID; the signal's reason, or any
+ * client error.
  */
 export async function claimIdentity(
   store: FleetStore,
@@ -118,8 +119,8 @@ async function claimed(
 }
 
 /**
- * Returns whether the claim was made in this boot, or is invalid. A claim with another boot id comes either from the
- * previous boot of this host or from another machine.
+ * Returns whether the claim was made in this boot, or is invalid. A claim with another boot ID
+ * comes either from the previous boot of this host or from another machine.
  */
 function isOwn(text: string, bootId: string): boolean {
   try {

@@ -1,11 +1,13 @@
-/** The phase `installing`: a drained host installs its updates. */
+/** The `installing` phase: a drained host installs its updates. */
 import { packagesMax, packagesText } from '../policy/records/packages.ts';
 import type { Holder } from '../policy/records/phases.ts';
 import { failed, installed, lacking, verifying } from '../policy/steps/slots.ts';
 import { type AgentContext, changeInSlot, factsOf, isUnderRepair, newBootOf } from './context.ts';
 import type { PendingUpdates } from './host.ts';
 
-/** Returns the updates of the host, in an order that does not depend on its installer. */
+/**
+ * Returns the host's pending updates, sorted so that their order doesn't depend on the installer.
+ */
 export async function pendingUpdates(
   { settings, until }: AgentContext,
   isDecisive = false,
@@ -36,7 +38,7 @@ export async function install(own: Holder, context: AgentContext): Promise<void>
   const order = await store.client.get(store.keys.now(own.id), { signal: until });
   const needsReboot = order !== undefined || (await host.needsReboot(until)).needed === 'yes';
   if (until.aborted) return;
-  // After a power failure, the slot's one boot is used up.
+  // A slot covers only one boot, which a power failure may already have used.
   const mayReboot = needsReboot && bootId === own.phase.slot.bootId;
   onEvent(mayReboot ? 'installed; a reboot is needed' : 'installed; running checks');
   const boot = await newBootOf(own, context);

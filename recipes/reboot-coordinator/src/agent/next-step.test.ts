@@ -21,7 +21,7 @@ for (const [phase, inSameBoot, afterReboot] of [
   [{ kind: 'overdue', step: 'verifying' }, 'verify', 'verify'],
 ]) {
   const name = Object.values(phase).join(' while ');
-  test(`a host that is ${name} goes on with "${inSameBoot}", and after a reboot with "${afterReboot}"`, () => {
+  test(`a host that is ${name} continues with "${inSameBoot}", and after a reboot with "${afterReboot}"`, () => {
     const stepIn = (bootId) => nextAgentStep({ ...phase, slot }, { bootId });
     assert.deepEqual([stepIn('first'), stepIn('second')], [inSameBoot, afterReboot]);
   });

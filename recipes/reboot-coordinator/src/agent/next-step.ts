@@ -13,11 +13,11 @@ export type AgentStep =
 /** What the agent knows besides the record. */
 export interface OwnFacts {
   readonly bootId: string;
-  /** Whether the host still runs the kernel on trial, can leave it, and is not under repair. */
+  /** Whether the host is still on a trial boot, has a kernel to fall back to, and is not paused. */
   readonly mayFallBack?: boolean | undefined;
 }
 
-/** Returns the next step. It follows from the record, so a restarted agent continues with it. */
+/** Derives the next step from the record, so that a restarted agent picks up where it left off. */
 export function nextAgentStep(phase: Holding, { bootId, mayFallBack }: OwnFacts): AgentStep {
   // A host may also reboot too early, for example in a power failure.
   const inSameBoot = (step: AgentStep): AgentStep =>
@@ -31,7 +31,7 @@ export function nextAgentStep(phase: Holding, { bootId, mayFallBack }: OwnFacts)
     case 'drained':
     case 'judged':
       return inSameBoot('drain');
-    // An installation is finished in any boot, and also if it has made its host overdue.
+    // An installation is always completed, even after a reboot or once the host is overdue.
     case 'installing':
       return 'install';
     case 'rebooting':

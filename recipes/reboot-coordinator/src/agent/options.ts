@@ -64,7 +64,8 @@ const optionRules: OptionRules<AgentOptions> = {
   host: rule.required(rule.object),
   id: true,
   group: true,
-  // With an empty one of these, the record of the host could not be read, which stops the whole fleet.
+  // An empty string in any of these would make the host's record invalid, which holds up the whole
+  // fleet.
   zone: rule.filledText,
   name: rule.filledText,
   member: rule.filledText,

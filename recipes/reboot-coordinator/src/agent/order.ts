@@ -1,4 +1,4 @@
-/** An operator's order to reboot the host. It lasts until a boot has fulfilled it. */
+/** An operator's request to reboot the host, which lasts until the host has rebooted. */
 import { compare, type KeyValue, op } from '@lockstep/client';
 import { ifValid } from '../policy/fault.ts';
 import { type Holder, isHolding, type RegisteredHost } from '../policy/records/phases.ts';
@@ -7,12 +7,12 @@ import { readOrder } from '../policy/records/stored-records.ts';
 import { recordText } from '../store/fleet-feed.ts';
 import type { StoreAccess } from './context.ts';
 
-/** An order that cannot be read is none. No host gets a slot while it exists. */
+/** Treats an unreadable request as missing. No host gets a slot while it exists. */
 export function orderIn(kv: KeyValue | undefined): Order | undefined {
   return kv && ifValid(() => readOrder(recordText(kv)));
 }
 
-/** Returns the order for this very host, but not one for its whole group. */
+/** Returns an operator's request for this specific host, ignoring one for its whole group. */
 export async function orderOf(
   id: string,
   { store, until }: StoreAccess,
@@ -21,7 +21,10 @@ export async function orderOf(
   return order?.isForGroup === true ? undefined : order;
 }
 
-/** Returns why a host that has got its slot only by an order may no longer reboot. */
+/**
+ * Returns a reason not to reboot if the slot was granted only for an operator's request that no
+ * longer exists.
+ */
 export async function whyNotOrdered(
   { id, phase }: Holder,
   { store, until }: StoreAccess,
@@ -32,8 +35,8 @@ export async function whyNotOrdered(
 }
 
 /**
- * Deletes an order that was given before the running boot.
- * @param bootedAt when the boot began, if the host knows it.
+ * Deletes an operator's request that predates the current boot.
+ * @param bootedAt when the host booted, if known.
  */
 export async function endFulfilledOrder(
   { id, phase, bootId }: RegisteredHost,
@@ -41,7 +44,7 @@ export async function endFulfilledOrder(
   { store: { client, keys }, until: signal }: StoreAccess,
 ): Promise<void> {
   const isBack = isHolding(phase) && phase.slot.bootId !== bootId;
-  // The uptime of a container may be that of the machine below it.
+  // A container may report the uptime of the underlying machine.
   const fulfilledAt = isBack ? Math.max(phase.slot.at, bootedAt ?? phase.since) : bootedAt;
   const kv = await client.get(keys.now(id), { signal });
   if (kv === undefined || (orderIn(kv)?.at ?? Infinity) > (fulfilledAt ?? 0)) return;

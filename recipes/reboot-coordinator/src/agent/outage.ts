@@ -44,7 +44,8 @@ export class Outage {
     const { host, leaveWithinMs } = this.#settings;
     const { isDrained, lastReboot } = await host.machine();
     if (isDrained !== true) return false;
-    // Afterwards no earlier permission lets the host reboot, and no earlier command takes it down.
+    // Wait until any earlier approval has expired and any earlier reboot command would have taken
+    // effect.
     const hasRunCommand = lastReboot?.bootId === (await host.bootId());
     const waitMs = Math.max(policyDefaults.decisionAgeMs, hasRunCommand ? leaveWithinMs : 0);
     if (this.#clock.now() <= since + waitMs || (await host.isGoingDown())) return false;

@@ -12,7 +12,10 @@ interface OwnRecordOptions {
   readonly signal: AbortSignal;
 }
 
-/** Reads and writes the record of the agent's own host. Writes fail if another agent has claimed the host's id. */
+/**
+ * Reads and writes the record of the agent's own host. Writes fail if another agent has claimed the
+ * host's ID.
+ */
 export class OwnRecord {
   readonly #store: FleetStore;
   readonly #options: OwnRecordOptions;
@@ -38,7 +41,9 @@ export class OwnRecord {
     return this.#options.signal;
   }
 
-  /** @throws HostRefusedError when the host was decommissioned, or another agent has claimed its id. */
+  /**
+   * @throws HostRefusedError when the host was decommissioned, or another agent has claimed its ID.
+   */
   async read(): Promise<RegisteredHost> {
     const { id, isOurs, signal } = this.#options;
     const key = this.#store.keys.host(id);
@@ -82,7 +87,7 @@ export class OwnRecord {
     return written;
   }
 
-  /** Waits for a write of another process to a key of the host. @returns false after the timeout. */
+  /** Waits for another process to write one of the host's keys. @returns false on timeout. */
   async nextChange(timeoutMs: number): Promise<boolean> {
     const { signal } = this.#options;
     const isChanged = (): boolean => this.#changedRevision > this.#seenRevision;
@@ -97,7 +102,9 @@ export class OwnRecord {
     this.#changes.notify();
   }
 
-  /** Runs the task while a watch on the host's keys supplies {@link nextChange}. @throws the error of the task. */
+  /**
+   * Runs the task while watching the host's keys for {@link nextChange}. @throws the task's error.
+   */
   async follow(task: () => Promise<void>): Promise<void> {
     const { id } = this.#options;
     const { keys } = this.#store;

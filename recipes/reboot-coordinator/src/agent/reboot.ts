@@ -1,4 +1,4 @@
-/** The steps of a host that may reboot, until it goes down. */
+/** The agent's steps from an approved reboot until the host goes down. */
 import { pause } from '@lockstep/client';
 import { durationText } from '../policy/duration-text.ts';
 import type { Holder } from '../policy/records/phases.ts';
@@ -7,10 +7,16 @@ import { type AgentContext, factsOf } from './context.ts';
 import { giveUp } from './give-up.ts';
 import { obstacleFor } from './request-updates.ts';
 
-/** The next session reads the time of the store anew, and must not find time left to repeat the reboot command. */
+/**
+ * The next session resyncs with the store's clock, and must not find time left to repeat the reboot
+ * command.
+ */
 const leaveMarginMs = 1_000;
 
-/** A command can report an error because the shutdown has begun. The agent is then stopped within this time. */
+/**
+ * The reboot command may fail just because the shutdown has begun, in which case the agent is
+ * stopped within this time.
+ */
 const failedCommandMs = 20_000;
 
 /** Runs the reboot command, and ends the session if the command is accepted. */
@@ -29,10 +35,11 @@ export async function reboot(own: Holder, context: AgentContext): Promise<void> 
     onEvent('the reboot approval has expired; waiting in case the reboot command already ran');
     return pause(clock, leftMs, until);
   }
-  // The drain has just looked at the balancers, and a slow look would let the permission grow old.
+  // Skip the load balancers: the drain has just checked them, and a slow check could outlast the
+  // approval.
   const obstacle = await obstacleFor(own, context, false);
   if (until.aborted) return;
-  // An earlier run of the agent may have given the command already.
+  // A previous run of the agent may already have issued the reboot command.
   if (obstacle !== undefined && !(await host.isGoingDown()))
     return giveUp(own, { cause: 'objection', reason: obstacle.why }, context);
   onEvent(`rebooting: ${request.reason}`);
@@ -45,7 +52,7 @@ export async function reboot(own: Holder, context: AgentContext): Promise<void> 
     if (until.aborted) return;
     if (!(await host.isGoingDown())) return giveUp(own, { cause: 'fault', reason }, context);
   }
-  // Without its session, the agent does not have to wait for the expiry after the reboot.
+  // Closing the session now saves waiting for it to expire after the reboot.
   await context.endSession();
   // Return as soon as the shutdown stops this service, so that the shutdown is not delayed.
   await pause(clock, leftMs + leaveMarginMs, context.stopped);
@@ -57,7 +64,10 @@ export async function awaitShutdown(own: Holder, context: AgentContext): Promise
   await giveUp(own, { cause: 'overdue', reason: 'the host did not go down in time' }, context);
 }
 
-/** Returns true, after a pause, while a shutdown is scheduled: without its slot, the host would go down all the same. */
+/**
+ * If a shutdown is scheduled, waits briefly and returns true. The host must keep its slot because
+ * it will go down anyway.
+ */
 async function awaitsShutdown({ settings, record }: AgentContext): Promise<boolean> {
   if (!(await settings.host.isGoingDown())) return false;
   await record.nextChange(settings.checkEveryMs);

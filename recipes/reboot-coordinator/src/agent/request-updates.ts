@@ -19,16 +19,18 @@ import { notePendingAgain, noteRollbacks } from './rollbacks.ts';
 import { readBackends } from './spares.ts';
 import { holdBackStopped, wouldBootStopped } from './stopped.ts';
 
-/** How long the first answer of the sources may take before the need counts as unknown. */
+/**
+ * How long the first poll of the sources may take before the host's patch status counts as unknown.
+ */
 const firstAnswerMs = 1_000;
 
-/** What a poll has found. With an obstacle, the answers of the sources may be out of date in a moment. */
+/** An obstacle takes precedence, because what the sources report may be about to change. */
 type Finding =
   | (Need & Pick<Request, 'origin' | 'packages'>)
   | ({ readonly needed: 'not now'; readonly isOrdered: boolean } & Obstacle);
 
 export interface UpdateHooks {
-  /** Logs a sentence, unless it was the last one. */
+  /** Logs a message, unless it repeats the previous one. */
   report(sentence: string): void;
   /** Brings the rest of the record up to date. */
   beforeRequest(isNeeded: boolean): Promise<void>;
@@ -46,7 +48,7 @@ export class RequestUpdates {
     if (found.needed === 'unknown' || found.needed === 'not now') {
       const isObstacle = found.needed === 'not now';
       await noteDoubt(isObstacle ? found : { why: found.why }, context);
-      // With an order, the need would not be unknown.
+      // If an operator had requested a reboot, the result wouldn't be `unknown`.
       const isOrdered = isObstacle && found.isOrdered;
       if (!isOrdered && waitsByOrder(record.latest)) {
         await record.change((now) =>
@@ -61,7 +63,8 @@ export class RequestUpdates {
     const isLast = found.needed === 'yes' && (await settings.host.isLast(until));
     const { report, fault } = found.needed === 'yes' ? await readBackends(context, until) : {};
     const { outdated, skipped } = found.needed === 'no' ? found : {};
-    // The host must never look patched in between: a new doubt is written before the request ends, and an old one ends last.
+    // The host must never look patched between writes, so record a new issue before withdrawing the
+    // request, and clear an old one last.
     if (outdated !== undefined)
       await noteDoubt({ cause: 'outdated', why: outdated, skipped }, context);
     const next = await record.change((now) => {
@@ -81,7 +84,7 @@ export class RequestUpdates {
     if (phase?.kind === 'idle' && was.kind === 'waiting') hooks.report('reboot no longer needed');
   }
 
-  /** Asks the host. While its answer is late, the host must not count as patched. */
+  /** Polls the host. If that takes too long, records that the host isn't known to be patched. */
   async #awaitFinding(own: RegisteredHost, context: AgentContext): Promise<Finding> {
     const { record, until, store, settings } = context;
     const answered = new LinkedController(until);
@@ -120,17 +123,19 @@ async function find(own: RegisteredHost, context: AgentContext): Promise<Finding
   await noteRetesting(stopped.ownPackages, context);
   const isOrdered = order !== undefined;
   const need = await settings.host.needsReboot(until);
-  // An order asks only for a reboot. While it cannot run, a newer update may replace what stops it.
+  // A manual reboot installs nothing, unless it would boot a blocked version that a newer update
+  // may replace.
   const canRunOrder = isOrdered && !(await wouldBootStopped(stopped, context));
   const pending = canRunOrder ? { packages: [] } : await pendingUpdates(context);
-  // After the sources, because a package asks for the reboot before its installation has ended.
+  // Check for obstacles after the sources, because a package requests a reboot before it has
+  // finished installing.
   const reboots = need.needed === 'yes' && pending.packages.length === 0;
   const obstacle = await obstacleFor(own, context, reboots);
   if (obstacle !== undefined) return { needed: 'not now', isOrdered, ...obstacle };
   if (order === undefined || need.needed === 'yes' || pending.packages.length > 0)
     return withUpdates(need, pending);
   const reason = orderedReason(order);
-  // An ordered host boots into the installed version, too, which may be paused or untried.
+  // A manual reboot also boots the installed version, which may be paused or untested.
   return { needed: 'yes', origin: 'order', reason, ...(await settings.host.nextVersion(until)) };
 }
 
@@ -154,8 +159,9 @@ function withUpdates(need: Need, pending: PendingUpdates): Finding {
 }
 
 /**
- * Returns what on the host speaks against its next step now, and is not overridden by an order for this very host.
- * @param looksAtBalancers is false for an installation, which leaves a balancer on the host running.
+ * Returns any local obstacle to the host's next step, unless an operator's request for this
+ * specific host overrides it.
+ * @param checksBalancers false for an installation, which leaves a local load balancer running.
  */
 export async function obstacleFor(
   { id, phase }: RegisteredHost,

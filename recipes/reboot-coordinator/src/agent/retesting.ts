@@ -3,7 +3,10 @@ import type { RegisteredHost } from '../policy/records/phases.ts';
 import type { Step } from '../policy/steps/step.ts';
 import type { AgentContext } from './context.ts';
 
-/** Records which blocked packages from its own failures the host still has. The coordinator releases them if the host stays healthy. */
+/**
+ * Records which blocked packages from its own failures the host still has. The coordinator unblocks
+ * them if the host stays healthy.
+ */
 export async function noteRetesting(
   blocked: readonly string[],
   context: AgentContext,

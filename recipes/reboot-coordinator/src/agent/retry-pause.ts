@@ -6,8 +6,9 @@ import type { Step } from '../policy/steps/step.ts';
 const pauseMsMax = 4 * 3_600_000;
 
 /**
- * The time until the next attempt after a drain or a reboot in vain. It doubles with each attempt, because each one stops
- * what runs on the host. It starts over when an operator orders a reboot, or another cause requires it.
+ * The backoff after a failed drain or reboot. It doubles with each attempt, because each one
+ * disrupts the host's workload, and resets when an operator requests a reboot or the reason for
+ * rebooting changes.
  */
 export class RetryPause {
   #lastMs = 0;
@@ -23,7 +24,10 @@ export class RetryPause {
       this.#lastMs = (phase.request.notBefore ?? phase.since) - phase.since;
   }
 
-  /** Returns the pause after another attempt in vain. @param orderedAt when the host was ordered to reboot. */
+  /**
+   * Returns the pause after another failed attempt. @param requestedAt when an operator requested
+   * the reboot.
+   */
   next(orderedAt: number | undefined): number {
     const lastMs = orderedAt === undefined || orderedAt === this.#orderedAt ? this.#lastMs : 0;
     this.#orderedAt = orderedAt;

@@ -1,4 +1,7 @@
-/** Only a package that a host still has counts as tried, and one that a person has downgraded is stopped. */
+/**
+ * A package counts as tested only while the host still has it, and one that an operator has
+ * downgraded is blocked.
+ */
 import { packagesMax } from '../policy/records/packages.ts';
 import { recentPackages } from '../policy/steps/blame.ts';
 import { rolledBack } from '../policy/steps/slots.ts';
@@ -6,7 +9,7 @@ import type { AgentContext } from './context.ts';
 import type { Rollbacks } from './host.ts';
 import { holdBackStopped } from './stopped.ts';
 
-/** Records what the installer knows to be taken back. */
+/** Records the rollbacks that the installer has detected. */
 export async function noteRollbacks(context: AgentContext): Promise<void> {
   const { installer } = context.settings.host;
   await installer?.reportRollbacks?.((found) => write(found, context), context.until);
@@ -26,7 +29,7 @@ export async function notePendingAgain(
 
 async function write({ downgraded, removed }: Rollbacks, context: AgentContext): Promise<boolean> {
   const { record, store } = context;
-  // A second stop of a package would need a second `resume`.
+  // Blocking a package twice would require a second `resume`.
   const { packages: stopped } = await holdBackStopped(context);
   const blamed = downgraded.filter((one) => !stopped.includes(one)).slice(0, packagesMax);
   const gone = [...downgraded, ...removed];

@@ -34,7 +34,8 @@ export async function checkBeforeDrain(own: Holder, context: AgentContext): Prom
   const first = await readBackends(context, context.until);
   if (first.report === undefined) return first;
   const earlier = await earlierSlots(own, context);
-  // After the records, so that the load balancer shows every drain that has ended since.
+  // Read this after the records, so that the load balancer reflects every drain that has ended
+  // since.
   const found = await readBackends(context, context.until);
   const { shared = [] } = found.report ?? {};
   return { ...found, shortage: shortageOf({ group: own.group, shared }, earlier)?.why };
@@ -77,7 +78,7 @@ async function earlierSlots(own: Holder, { store, until }: AgentContext): Promis
         earlier.push({ record, phase: decodePhase(record) });
     }
   } catch (error) {
-    // The role of a single agent may read only its own record.
+    // A per-host role may only be allowed to read the host's own record.
     if (!(error instanceof DeniedError)) throw error;
   }
   return earlier;

@@ -50,7 +50,10 @@ export async function versionPermitted(target: string, context: AgentContext): P
   return isSpared ? compare.modRevision(key, '=', kv.modRevision) : compare.missing(key);
 }
 
-/** Returns whether the next boot would start a stopped version, which not even an order permits. */
+/**
+ * Returns whether the next boot would start a blocked or paused version, which not even a manual
+ * reboot may do.
+ */
 export async function wouldBootStopped(
   { versions }: Stopped,
   context: AgentContext,

@@ -4,7 +4,10 @@ import { checkedAfterUpdate } from '../policy/steps/health.ts';
 import { type AgentContext, factsOf } from './context.ts';
 import { ShownCheck } from './shown-check.ts';
 
-/** `notReady`: the host itself is at fault. `refused`: the cause may be elsewhere, such as a balancer that is away. */
+/**
+ * `notReady`: the host itself is at fault. `refused`: the cause may lie elsewhere, such as an
+ * unreachable load balancer.
+ */
 export type Undrained =
   | { readonly isDone: true }
   | { readonly isDone: false; readonly cause: 'notReady' | 'refused'; readonly why: string };
@@ -18,7 +21,7 @@ export async function undrainWhenReady(
   const { host, verifyWithinMs, checkEveryMs, onEvent } = settings;
   const { clock } = store.client;
   const timeoutAt = clock.now() + verifyWithinMs;
-  // A host without a slot shows the results of its checks there.
+  // Without a slot, this part of the record holds the health monitor's results, so leave it alone.
   const show = (found: Red | undefined): Promise<unknown> =>
     context.record.change((now) =>
       isHolding(now.phase) ? checkedAfterUpdate(now, found, store.clock.now()) : undefined,

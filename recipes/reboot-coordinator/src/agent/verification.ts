@@ -38,12 +38,12 @@ import { noteRollbacks } from './rollbacks.ts';
 import { ShownCheck } from './shown-check.ts';
 import { undrainWhenReady } from './undrain.ts';
 
-/** The longest pause between two undrains. */
+/** The maximum delay between undrain attempts. */
 const retryMsMax = 30_000;
 
 /**
- * Verifies a host after its reboot or its installation: releases the slot once all checks have been green for the soak time. After a
- * restart of the agent, the soak time starts again.
+ * Verifies a host after a reboot or an installation, and releases the slot once all checks have
+ * passed for the soak period. Restarting the agent restarts the soak period.
  */
 export class Verification {
   readonly #context: AgentContext;
@@ -69,7 +69,7 @@ export class Verification {
     const { slot } = own.phase;
     if (bootId === slot.bootId && slot.installed === undefined) return this.#waitAgain();
     await keepKernel(this.#context);
-    // A person may have repaired the host by a downgrade.
+    // An operator may have repaired the host by downgrading a package.
     await noteRollbacks(this.#context);
     const { target } = own.phase.request;
     // The version command may have failed right after the boot. Run it again.
@@ -85,14 +85,16 @@ export class Verification {
       return;
     }
     await this.#change((now, at) => {
-      // The host is not known to be patched before its sources have answered in this boot.
+      // The host isn't known to be patched until its sources have been polled in this boot.
       const host = doubted(now, unanswered, at)?.host ?? now;
       return finished(this.#proven(withVersion(host, runs, at)), grant, at);
     });
     settings.onEvent('back in service; slot released');
   }
 
-  /** Undrains the host, and repeats an undrain that is refused. The host has failed if that takes too long. */
+  /**
+   * Undrains the host, retrying on failure. If that takes too long, the host is marked as failed.
+   */
   async #isUndrained(): Promise<boolean> {
     const { settings, until, store } = this.#context;
     const { clock } = store.client;
@@ -120,7 +122,10 @@ export class Verification {
     }
   }
 
-  /** Returns the slot of a host that has failed before its reboot, and works again. The host keeps its request. */
+  /**
+   * Gives back the slot of a host that failed before rebooting and has since recovered. The host
+   * keeps its request.
+   */
   async #waitAgain(): Promise<void> {
     const { settings, retryPause } = this.#context;
     const reason = failureOf(this.#own.phase)?.reason ?? 'it failed';
@@ -135,8 +140,8 @@ export class Verification {
   }
 
   /**
-   * Returns whether a version was installed after the host had named its target. After a rollback, the running version is
-   * also the next one, but the host has run it before.
+   * Returns whether this version was installed after the host reported its target. A rollback looks
+   * similar, but in that case the host has run the version before.
    */
   async #wasInstalledLate(runs: string): Promise<boolean> {
     const { phase, earlier = [] } = this.#own;
@@ -146,8 +151,8 @@ export class Verification {
   }
 
   /**
-   * Waits until the host has passed its checks, and has been in rotation, for the soak time. @returns false if the agent was stopped or the slot was
-   * released.
+   * Waits until the host has been healthy and in rotation for the soak period. @returns false if
+   * the agent was stopped or the slot was released.
    */
   async #isGreen(): Promise<boolean> {
     const own = this.#own;
@@ -194,12 +199,15 @@ export class Verification {
     return examine({ checks: checksOf(policy, id), services, isDecisive: true }, this.#context);
   }
 
-  /** An undrain that starts the service fails if the update has broken that service. */
+  /**
+   * Tells whether the update is to blame for a failed undrain, which may have tried to start a
+   * broken service.
+   */
   async #hasRedCheck(): Promise<boolean> {
     return (await this.#examine(await policyOf(this.#own, this.#context)))?.cause === 'check';
   }
 
-  /** Ends the trial of a kernel on which the host fails, unless a person is at work on the host. */
+  /** Starts a fallback if the host is failing on a trial boot, unless an operator has paused it. */
   async #fallsBack(why: string): Promise<boolean> {
     const { settings } = this.#context;
     if (!(await mayFallBack(this.#context))) return false;
@@ -225,7 +233,7 @@ export class Verification {
     );
   }
 
-  /** Records that the checks were green for the soak time. */
+  /** Records that the checks have passed for the soak period. */
   #proven(host: RegisteredHost): RegisteredHost {
     return withProof(host, { kind: 'green', session: this.#context.identity.session.leaseId });
   }

@@ -14,7 +14,7 @@ import { checkedId } from '../store/names.ts';
 import { Operator } from './operator.ts';
 
 export interface AgentRoleOptions {
-  /** The id or the name of a registered host, or the id of another one. */
+  /** The ID or name of a registered host, or the ID of one that hasn't registered yet. */
   readonly host: string;
   /** The group of the host. Default: the group in which it is registered. */
   readonly group?: string | undefined;
@@ -24,18 +24,22 @@ export interface AgentRoleOptions {
 
 export interface AgentRole {
   readonly role: string;
-  /** The id of the host. */
+  /** The ID of the host. */
   readonly host: string;
   readonly isRegistered: boolean;
   readonly group: string;
-  /** The group in which the host is still registered, if it is another one. The role includes its rights. */
+  /**
+   * The group in which the host is still registered, if different. The role also has the
+   * permissions for that group.
+   */
   readonly oldGroup?: string | undefined;
   readonly rights: readonly KeyRight[];
 }
 
 /**
- * Creates or updates the role for the agent of one host, which cannot write the records of other hosts.
- * @throws InvalidError when the host or the group is unknown, or any error of a call.
+ * Creates or updates the role for the agent of one host, which cannot write the records of other
+ * hosts.
+ * @throws InvalidError when the host or the group is unknown, or any client error.
  */
 export async function setAgentRole(
   client: Client,
@@ -66,9 +70,10 @@ export async function setAgentRole(
 }
 
 /**
- * Creates or updates the role that all agents of a fleet can share. They may grant slots and send messages, but cannot change
- * policies or webhooks. Keeps further rights of the role, such as those for `key:` checks.
- * @returns the name of the role.
+ * Creates or updates a role that all of a fleet's agents can share. It can grant slots and send
+ * notifications, but cannot change policies or webhooks. Additional permissions, such as those for
+ * `key:` checks, are kept.
+ * @returns the role's name.
  */
 export async function setSharedAgentRole(
   client: Client,
@@ -80,17 +85,18 @@ export async function setSharedAgentRole(
   const existing = await auth.permissionsOf(role, call);
   for (const right of sharedRights(fleet)) {
     const { permission, ...range } = right;
-    // A grant would replace what an operator has given for the same range.
+    // Granting a permission would replace one that an operator has set on the same range.
     const had = existing.find((one) => isSameRange(one, right))?.permission ?? permission;
     await auth.grantPermission(role, had === permission ? permission : 'readwrite', range, call);
   }
-  // Only now, so that running agents lack no right in between.
+  // Revoke these last, so that running agents are never missing a permission.
   for (const right of rightsOfVersion12(fleet)) {
     const { permission, ...range } = right;
     if (existing.some((one) => one.permission === permission && isSameRange(one, right)))
       await auth.revokePermission(role, range, call);
   }
-  // Only a gateway reports the health of the members. It keeps a receipt for each write.
+  // A gateway stores a receipt for each write. Only gateways report member health, which is how we
+  // detect one.
   const members = await new Members(client).list(call);
   if (members.some(({ health }) => health !== undefined))
     await auth.grantPermission(role, 'readwrite', { prefix: bytesOf(receipts) }, call);
@@ -142,7 +148,7 @@ async function addRole(auth: Auth, role: string, call: CallOptions): Promise<voi
   });
 }
 
-/** Gives a role exactly these rights. */
+/** Gives a role exactly these permissions. */
 async function setRights(
   auth: Auth,
   role: string,
@@ -174,7 +180,7 @@ function bytesOf(wire: Permission['key']): Bytes {
   return Uint8Array.from(atob(wire.base64), (character) => character.charCodeAt(0));
 }
 
-/** A right to read or write a key, or the range [key, rangeEnd). */
+/** Permission to read or write a key, or the range [key, rangeEnd). */
 export interface KeyRight {
   readonly permission: 'read' | 'write';
   readonly key: string;
@@ -189,7 +195,7 @@ export interface AgentScope {
   readonly checks: readonly string[];
 }
 
-/** Returns the rights that suffice for the agent of one host, if another process grants the slots. */
+/** Returns the permissions that a single host's agent needs if another process grants the slots. */
 function agentRights(keys: FleetKeys, { host, groups, checks }: AgentScope): readonly KeyRight[] {
   const checked = checks
     .filter((check) => check.startsWith(keyCheck))
@@ -208,7 +214,7 @@ function agentRights(keys: FleetKeys, { host, groups, checks }: AgentScope): rea
 
 const keyCheck = 'key:';
 
-/** @param prefix ends with a character of ASCII. */
+/** @param prefix must end with an ASCII character. */
 function below<Kind extends Permission['permission']>(
   permission: Kind,
   prefix: string,

@@ -11,8 +11,9 @@ export interface AlertRow {
 }
 
 /**
- * A network that is cut or a repository that is down raises an alert for each host at once. So a group gets ten rows of
- * each kind in an hour. The tenth counts the alerts that are left, and later alerts wait for the next hour.
+ * A network or repository outage raises an alert for every host, so each group is limited to ten
+ * history rows of each kind per hour. The tenth includes a count of the remaining alerts, and later
+ * ones wait for the next hour.
  */
 export class AlertQuota {
   readonly #used = new Map<string, { readonly since: number; readonly rows: number }>();

@@ -9,9 +9,12 @@ import { policyDefaults } from '../policy/records/settings.ts';
 import type { Circumstances } from '../policy/rules/circumstances.ts';
 import { AlertQuota } from './alert-quota.ts';
 
-/** A check reads all hosts. */
+/** Each check scans all hosts. */
 const checkEveryMs = 10_000;
-/** A host that has recovered counts as down for the soak time. A standstill is reported if it lasts this much longer. */
+/**
+ * A recovered host counts as down for the soak period, so a stalled rollout is reported only after
+ * this much extra time.
+ */
 const patienceMs = 30_000;
 
 /** Adds a history row for each new alert, so that webhooks send it. */
@@ -20,11 +23,13 @@ export class AlertRows {
   readonly #quota = new AlertQuota();
   #written = new Set<string>();
   #checkedAt = 0;
-  /** Since when this coordinator sees a group stand still, by group and kind of block. */
+  /** When this coordinator first saw each rollout stalled, by group and kind of wait reason. */
   #stillSince: ReadonlyMap<string, number> = new Map();
-  /** Since when this coordinator sees a host down, by id. */
+  /** When this coordinator first saw each host down, by ID. */
   #absentSince: ReadonlyMap<string, number> = new Map();
-  /** The groups that were able to move at some time since this coordinator began. */
+  /**
+   * The groups that have been able to make progress at some point since this coordinator started.
+   */
   readonly #hasMoved = new Set<string>();
   /** When {@link write} must be called again if no record changes. */
   dueAt = Number.POSITIVE_INFINITY;
@@ -66,7 +71,10 @@ export class AlertRows {
     return rows;
   }
 
-  /** Returns the hosts that are down without a slot, unless a standstill reports them. */
+  /**
+   * Returns alerts for hosts that are down without a slot, unless a stalled rollout's alert covers
+   * them.
+   */
   #absences(fleet: Fleet, incidents: readonly Incident[], now: number): Alert[] {
     const alerts: Alert[] = [];
     const absentSince = new Map<string, number>();
@@ -85,7 +93,10 @@ export class AlertRows {
     return alerts;
   }
 
-  /** Also reports a standstill that needs no operator yet, such as behind a restarting agent, once it has lasted too long. */
+  /**
+   * Also reports a stall that doesn't need an operator yet, such as one caused by a restarting
+   * agent, if it lasts too long.
+   */
   #standstills(all: readonly Findings[], incidents: readonly Incident[], now: number): Alert[] {
     const announced = new Set(
       incidents
@@ -112,7 +123,8 @@ export class AlertRows {
           this.dueAt = Math.min(this.dueAt, dueAt);
           continue;
         }
-        // A coordinator that has found the standstill at its start takes a time that the next one finds, too.
+        // If the stall predates this coordinator, use the time from the records so that its
+        // successor derives the same key.
         const since = this.#hasMoved.has(group.name) ? seenAt : began;
         const about = { group: group.name, host, name, since, reason: why };
         alerts.push({ kind: 'stands still', subject: cause, ...about });

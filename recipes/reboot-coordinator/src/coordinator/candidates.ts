@@ -1,4 +1,6 @@
-/** Keeps the election of the coordinator small: each change of the leader costs as much as there are candidates. */
+/**
+ * Limits the number of coordinator candidates, because the cost of a leader change grows with it.
+ */
 
 import {
   type Client,
@@ -12,17 +14,19 @@ import {
 import { backoffMs } from '@lockstep/client/internal';
 import { Election } from '@lockstep/election';
 
-/** Added to each priority, so that a coordinator of 1.3 or earlier, which lacks rules, gives way. */
+/** Added to every priority to outrank coordinators from 1.3 and earlier, which lack some rules. */
 export const versionPriority = 2;
-/** A process stands if fewer candidates have at least its priority. */
+/**
+ * A process campaigns only if fewer than this many candidates have the same or a higher priority.
+ */
 const candidatesMax = 5;
-/** With more candidates, which agents before 1.1 cause, their records are not read. */
+/** Beyond this many candidates, which happens with agents before 1.1, their records aren't read. */
 const readMax = 20;
-/** The average time after which a process that does not stand looks again. */
+/** How often, on average, a process that isn't a candidate checks for an opening. */
 const lookMs = 60_000;
 const retryMs = 1_000;
 
-/** Resolves when this process may stand in the election, or the signal aborts. @throws ClosedError */
+/** Resolves when this process may become a candidate, or the signal aborts. @throws ClosedError */
 export async function waitForRoom(
   client: Client,
   name: string,
@@ -40,7 +44,7 @@ export async function waitForRoom(
       const { results } = await client.txn({ success: reads, failure: reads }, { signal });
       const [{ kv }, { count }] = results;
       if (await hasRoom(client, name, { count, priority, signal })) {
-        // Of all processes that see the same room, one takes it.
+        // If several processes see the same opening, only one takes it.
         const isFirst = compare.modRevision(admissionKey, '=', kv?.modRevision ?? 0);
         const reply = await client.txn(
           { compare: [isFirst], success: [op.put(admissionKey, '')] },
@@ -52,7 +56,7 @@ export async function waitForRoom(
     } catch (error) {
       if (signal.aborted) return;
       if (!(error instanceof LockstepError) || error.code === 'closed') throw error;
-      // The election reports missing rights.
+      // The election will report the missing permissions.
       if (error instanceof DeniedError || error instanceof UnauthenticatedError) return;
       waitMs = 5 * retryMs;
     }

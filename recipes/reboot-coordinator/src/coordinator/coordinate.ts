@@ -65,21 +65,21 @@ export async function coordinate(client: Client, options: CoordinateOptions): Pr
   }
 }
 
-/** In the metadata of a candidate. */
+/** A key in the candidate's metadata. */
 const clockErrorKey = 'clockError';
 /**
- * In the metadata of a candidate that follows all settings and orders. Increase `level` when there are new ones. Version
- * 1.0 requires `rules` to be 1.
+ * Candidate metadata that advertises which settings and operator requests it supports. Increase
+ * `level` when adding new ones. Version 1.0 requires `rules` to be 1.
  */
 const rules = { rules: '1', level: '4' };
-/** The level of version 1.2, since which a group can be its own canary. */
+/** The level of version 1.2, the first in which a group can be its own canary. */
 const ownCanaryLevel = 3;
 
 function isEarlier({ metadata }: ElectionCandidate, level = Number(rules.level)): boolean {
   return Number(metadata.level ?? 0) < level;
 }
 
-/** Returns the names of the candidates that run a version before 1.2. @throws any error of a call. */
+/** Returns the names of the candidates that run a version before 1.2. @throws any client error. */
 export async function earlierCandidates(
   { client, keys }: Pick<FleetStore, 'client' | 'keys'>,
   call: CallOptions,
@@ -93,13 +93,16 @@ export interface Coordination {
   /** Why the coordinator cannot tell whether windows are open. */
   readonly clockFault?: string | undefined;
   /**
-   * Names the candidates with a wrong clock, `the clock of web-1 is 7200 s ahead of the store's`, a coordinator that runs an
-   * earlier version, and a store that is full.
+   * Warnings about candidates with a skewed clock, a coordinator that runs an older version, and a
+   * full store.
    */
   readonly warnings: readonly string[];
 }
 
-/** Reads which process coordinates a fleet. @throws any error of a call, except for a missing right. */
+/**
+ * Reads which process coordinates a fleet. @throws any client error, except for a missing
+ * permission.
+ */
 export async function readCoordination(
   { client, keys, clock }: Pick<FleetStore, 'client' | 'keys' | 'clock'>,
   call: CallOptions = {},
@@ -133,7 +136,7 @@ export async function readCoordination(
 }
 
 export async function fullStore(client: Client, call: CallOptions): Promise<string | undefined> {
-  // Only a hint, which some users have no right to.
+  // This is only a hint, and some users lack permission to read alarms.
   const { alarms = [] } = await new Maintenance(client).alarms(call).catch(() => ({ alarms: [] }));
   if (!alarms.some(({ alarm }) => alarm === 'nospace')) return undefined;
   return 'the store is full, so agents cannot connect or report and this status is out of date; see "lockstep alarm list"';

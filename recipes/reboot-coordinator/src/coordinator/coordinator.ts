@@ -59,12 +59,12 @@ const trimEvery = 100;
 const trimMsMax = 3_600_000;
 
 /**
- * Grants slots: follows the records of the fleet and writes the grants that {@link decide} returns. Several
- * coordinators may run at the same time: a grant is written only if no other grant, policy, pause, failure or breaker
- * was written since the revision of the decision.
+ * Grants slots by watching the fleet's records and writing the grants that {@link decide} returns.
+ * Several coordinators can run concurrently, because a grant is written only if no other grant,
+ * policy, pause, failure or breaker has been written since the decision's revision.
  *
- * Does not prevent a host from rebooting without a slot. `coordinate` also runs an election, by which the status of the
- * fleet knows whether a coordinator runs.
+ * It cannot prevent a host from rebooting without a slot. `coordinate` adds an election, which lets
+ * the fleet status show whether a coordinator is running.
  */
 export class Coordinator {
   readonly #client: Client;
@@ -181,7 +181,8 @@ export class Coordinator {
     const judgedAt = await this.#decisions.judge(this.circumstances, seen);
     if (judgedAt !== undefined) return this.#goOnAt(judgedAt);
     const decision = decide(fleet, this.circumstances);
-    // A host that gets a slot stops vouching for its last update.
+    // Record passes first, because a host with a slot no longer counts as evidence for its last
+    // update.
     if (
       this.#clock.fault === undefined &&
       (decision.grants.length > 0 || now >= this.#passes.dueAt)
@@ -211,7 +212,10 @@ export class Coordinator {
     return Math.max(1, next - now);
   }
 
-  /** Ends orders and removes hosts whose time is over. @returns when the next ones are due. */
+  /**
+   * Removes expired pauses, expired operator requests and departed hosts. @returns when the next
+   * ones are due.
+   */
   async #endTimes(fleet: Fleet, now: number, signal: AbortSignal): Promise<(number | undefined)[]> {
     return [
       await endOrders(this.#store, { fleet, now }, { signal }),
@@ -236,13 +240,13 @@ export class Coordinator {
   }
 }
 
-/** The number of records to write in one step of the coordinator, so that grants do not wait for long. */
+/** The maximum number of records to write per step, so that grants aren't held up. */
 const writesMax = 50;
 
 /**
- * Removes hosts that have not come back after their agent was stopped for good, and those that have been disconnected for the time that their group
- * sets. Never removes a host with a slot.
- * @returns when the next host will have been disconnected for that time.
+ * Removes hosts that haven't returned since their agent was stopped permanently, or that have been
+ * disconnected for their group's `decommissionAfterMs`. Never removes a host with a slot.
+ * @returns when the next removal is due.
  */
 async function removeDepartedHosts(
   store: FleetStore,
@@ -266,7 +270,7 @@ async function removeDepartedHosts(
     const { lostAt, via } = host.record;
     const isLost = via === 'agent' && host.alive === undefined;
     if (!isLost || isHolding(host.phase)) {
-      // An agent of 0.1.0 keeps the time of an earlier loss.
+      // A 0.1.0 agent doesn't clear `lostAt` when it reconnects.
       if (lostAt !== undefined) losses.set(host, undefined);
       continue;
     }
@@ -286,7 +290,7 @@ async function removeDepartedHosts(
   return next;
 }
 
-/** Deletes the pauses and the orders to reboot now whose time is over. @returns when the next one ends. */
+/** Deletes expired pauses and manual reboot requests. @returns when the next one expires. */
 async function endOrders(
   store: FleetStore,
   { fleet, now }: { readonly fleet: Fleet; readonly now: number },
@@ -299,7 +303,7 @@ async function endOrders(
       continue;
     }
     const { kind, ...scope } = { kind: '', ...store.keys.read(key) };
-    // The agent would take the end of the order for its cancellation.
+    // Keep the request while the host holds a slot, or the agent would think that it was canceled.
     if (
       kind === 'now' &&
       'host' in scope &&
@@ -314,7 +318,7 @@ async function endOrders(
     } as const;
     await store.client.txn(
       {
-        // An operator may have changed the order in the meantime.
+        // An operator may have changed the record in the meantime.
         compare: [compare.modRevision(key, '=', revision)],
         success: [op.delete(key), store.historyRow({ ...row, ...scope })],
       },
@@ -324,10 +328,10 @@ async function endOrders(
   return next;
 }
 
-/** A transaction may have 128 operations. */
+/** A transaction is limited to 128 operations. */
 const deletedMax = 100;
 
-/** Deletes failures that no longer count. Stops have their own records. */
+/** Deletes expired failures. Blocked versions and halted rollouts have their own records. */
 async function deleteOldFailures(
   client: Client,
   { keys, fleet, now }: { readonly keys: FleetKeys; readonly fleet: Fleet; readonly now: number },

@@ -19,13 +19,15 @@ export interface ElectedOptions {
 
 const retryMs = 2_000;
 const rightsCheckMs = 20_000;
-/** Each attempt writes a lease, and all hosts of a fleet may lack the rights. */
+/**
+ * Each attempt creates a lease, and every host in the fleet may be missing the same permissions.
+ */
 const retryMsMax = 60_000;
 
 /**
- * Calls `run` in each term in which this process is elected, until the signal aborts. Continues when the store refuses
- * the user, because its rights may change.
- * @param run must return when its signal aborts. The signal aborts at the latest when the term ends.
+ * Calls `run` for each term that this process wins, until the signal aborts. Keeps trying if access
+ * is denied, because the user's permissions may change.
+ * @param run must return when its signal aborts, which happens no later than the end of the term.
  * @throws ClosedError when the client is closed; never the signal's reason.
  */
 export async function whileElected(
@@ -55,9 +57,9 @@ export async function whileElected(
 }
 
 /**
- * Calls `run` until the term ends, or the store refuses the user. An etcd renews the lease of a user who may do nothing else any
- * more, so the term would last, and keep all other candidates out.
- * @throws that refusal.
+ * Calls `run` until the term ends or access is denied. etcd keeps renewing the lease of a user who
+ * has lost all permissions, so the term would otherwise continue and lock out the other candidates.
+ * @throws the authentication or permission error.
  */
 async function lead(
   term: Term,

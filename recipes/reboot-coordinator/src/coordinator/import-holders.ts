@@ -31,9 +31,10 @@ const hostsPerTransaction = 40;
 type Import = HoldersToImport & { readonly by: string };
 
 /**
- * Declares the group unless it exists, and records the holders as FleetLock hosts that are rebooting. Does not
- * overwrite records. Concurrent grants that were decided without the imported slots fail.
- * @throws InvalidError when a name or an id is invalid, or any error of a call.
+ * Declares the group unless it exists, and records the holders as FleetLock hosts that are
+ * rebooting. Does not overwrite records. Concurrent grants that were decided without the imported
+ * slots fail.
+ * @throws InvalidError when a name or an ID is invalid, or any client error.
  */
 export function importHolders(
   store: FleetStore,

@@ -313,7 +313,7 @@ export class Operator {
     return readHistory(this.#client, this.#keys, await this.#withId(options));
   }
 
-  /** A removed host has no name any more. */
+  /** Resolves a host name to its ID if possible. That fails for a removed host. */
   async #withId<Options extends HistoryOptions>(options: Options): Promise<Options> {
     const { host, signal, timeoutMs } = options;
     if (host === undefined) return options;
@@ -337,7 +337,8 @@ export class Operator {
    */
   async idOf(host: string, call: CallOptions = {}): Promise<string> {
     checkedId(host);
-    // The record may be invalid: `decommission` must be able to remove it. The pause of a removed host lasts.
+    // Only test for existence, so that `decommission` can remove an invalid record. A pause
+    // outlives its host.
     for (const key of [this.#keys.host(host), this.#keys.hostPause(host)]) {
       if ((await this.#client.get(key, call)) !== undefined) return host;
     }
@@ -395,8 +396,9 @@ interface GroupRemoval {
 }
 
 /**
- * Deletes a group without hosts and failures.
- * @throws InvalidError for another group: its hosts would get no slot, and its failures may block a version.
+ * Deletes a group.
+ * @throws InvalidError if it still has hosts, which would never get a slot, or failures, which may
+ * be blocking a version.
  */
 async function removeGroup(
   client: Client,

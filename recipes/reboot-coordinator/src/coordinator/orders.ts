@@ -55,7 +55,7 @@ export interface ConfirmOptions extends CallOptions {
 
 const ordersAtOnce = 100;
 
-/** Writes the orders of an operator. Each order is one transaction, which also adds a history row. */
+/** Writes operator actions. Each is a single transaction that also adds a history row. */
 export class Orders {
   readonly #store: FleetStore;
   readonly #by: string;
@@ -122,7 +122,10 @@ export class Orders {
     await this.#write({ ...order, success: [...order.success, ...cancelled] }, call);
   }
 
-  /** Closes the breaker of a group or of all groups, and deletes their failures. The stops of versions stay. */
+  /**
+   * Resets the circuit breaker of one group or all groups, and deletes their failures. Blocked
+   * versions stay blocked.
+   */
   async #resetBreakers(
     order: OrderToWrite,
     group: string | undefined,
@@ -136,14 +139,17 @@ export class Orders {
     const success = ranges.map((range) => op.delete(range));
     for (;;) {
       const seen = await this.#read(call);
-      // A coordinator before 1.2 records no stop of a version.
+      // Coordinators before 1.2 don't record blocked versions, so do that first.
       if ((await writeVersionStop(this.#store, seen, call)) !== undefined) continue;
       const isUnchanged = compare.modRevision({ prefix: keys.allFailures }, '<', seen.revision + 1);
       if (await this.#write({ ...order, success, if: [isUnchanged] }, call)) return;
     }
   }
 
-  /** Returns whether a paused host has the order of its group, which the end of its pause must not cancel. */
+  /**
+   * Returns whether a paused host has a group-wide reboot request, which resuming the host must not
+   * cancel.
+   */
   async #isPausedInRollout(host: string, call: CallOptions): Promise<boolean> {
     const { client, keys } = this.#store;
     if ((await client.get(keys.hostPause(host), call)) === undefined) return false;
@@ -178,12 +184,12 @@ export class Orders {
     if (ignoresWindows && reason.trim() === '') {
       throw invalid('rebooting outside the maintenance windows requires a reason');
     }
-    // The agent and the coordinator write the record often.
+    // Retry on conflict, because the agent and the coordinator write the record often.
     for (let isWritten = false; !isWritten; ) {
       const { clock, keys } = this.#store;
       const { host: known, revision } = await this.#store.read(host, call);
       if (known === undefined) throw unknownHost(host);
-      // An agent before 1.2 ends the order when it releases the slot.
+      // Agents before 1.2 would delete the request when they release the slot.
       if (isPastReboot(known.phase)) {
         throw invalid(
           `host ${host} is ${stateOf(known.phase)} and still holds its slot; try again when it has finished, or first run: lockstep reboot release ${host} --reason WHY`,
@@ -221,7 +227,7 @@ export class Orders {
     }
   }
 
-  /** Orders these hosts of a group to request a reboot. An earlier order of a host stays. */
+  /** Requests a reboot of these hosts in a group, leaving any existing request unchanged. */
   async nowInGroup(
     group: string,
     hosts: readonly string[],
@@ -285,7 +291,7 @@ export class Orders {
     return machine;
   }
 
-  /** @returns whether the conditions of the order were true. */
+  /** @returns whether the action's conditions were met. */
   async #write(order: OrderToWrite, call: CallOptions): Promise<boolean> {
     const { kind, scope, reason, success, if: conditions = [] } = order;
     const about = scope === 'fleet' ? {} : scope;
@@ -314,7 +320,7 @@ export class Orders {
     }
     if ('host' in scope) {
       const { client, keys } = this.#store;
-      // A pause lasts although its host was removed.
+      // A pause outlives the removal of its host.
       if ((await client.get(keys.hostPause(scope.host), call)) !== undefined) return;
       if ((await this.#store.read(scope.host, call)).host === undefined)
         throw unknownHost(scope.host);
@@ -339,7 +345,10 @@ export function checkLength(forMs: number | undefined): void {
     throw invalid(`forMs is ${forMs}; it must be greater than 0`);
 }
 
-/** @param replacesInvalid whether a damaged record counts as none. A pause without an end shortens no other. */
+/**
+ * @param replacesInvalid whether to treat a corrupt record as missing. That is safe for an
+ * indefinite pause, which can't shorten another.
+ */
 function holdsIn(
   text: string | undefined,
   { replacesInvalid }: { readonly replacesInvalid: boolean },

@@ -70,7 +70,7 @@ interface Made<Policy> {
   readonly policy: Policy;
 }
 
-/** Reads the records of the fleet, and what else decisions depend on. */
+/** Reads the fleet's records and the other inputs to a decision. */
 export type ReadFleet = (
   call: CallOptions,
 ) => Promise<{ readonly fleet: Fleet; readonly what: Circumstances }>;
@@ -114,7 +114,10 @@ export class Policies {
     return this.#preview(fleetSubject(change), call);
   }
 
-  /** Lets the hosts of a group reboot outside of the windows for some time; undefined ends this. */
+  /**
+   * Temporarily allows a group to reboot outside its maintenance windows. Pass undefined to end
+   * that.
+   */
   async open(
     group: string,
     order: { readonly reason: string; readonly forMs: number } | undefined,
@@ -169,7 +172,10 @@ export class Policies {
     return { group, change, make };
   }
 
-  /** @throws InvalidError if a `command:` check would turn a host of the group red. */
+  /**
+   * @throws InvalidError if an agent in the group refuses `command:` checks, so that its host would
+   * become unhealthy.
+   */
   async #requireCommands(group: string, call: CallOptions): Promise<void> {
     const { fleet } = await this.#read(call);
     const host = [...fleet.group(group).hosts.values()].find(({ alive }) => alive?.refusesCommands);
@@ -179,7 +185,10 @@ export class Policies {
     );
   }
 
-  /** @throws InvalidError while a process runs that would let a group that is its own canary wait for ever, or not at all. */
+  /**
+   * @throws InvalidError if an older process is running, which would make a group that is its own
+   * canary wait forever or not at all.
+   */
   async #requireNewProcesses(call: CallOptions): Promise<void> {
     const { fleet } = await this.#read(call);
     const agents = [...fleet.hosts.values()].filter(
@@ -199,7 +208,7 @@ export class Policies {
     const about: EntryAbout =
       group === undefined ? { kind: 'fleet set' } : { kind: 'group set', group };
     const isAboutLimits = ['limit', 'zoneLimit', 'writeOff'].some((name) => name in change);
-    // Consent to another change is no consent to the limit.
+    // Confirming an unrelated change doesn't confirm the limit.
     const mayConfirm = 'limit' in change || Object.keys(change).length === 0;
     const { fleet } = holdBackMs ? await this.#read(call) : {};
     return this.#write(this.#keyOf(group), about, call, (was) => {
@@ -297,7 +306,7 @@ function warnOfNewZones(before: Calendar | undefined, after: Calendar): void {
   }
 }
 
-/** Notes a count that nobody has confirmed. To set the same limit again changes nothing. */
+/** Marks a new count as unconfirmed. Setting the same limit again changes nothing. */
 function withUnconfirmedCount<Policy extends FleetPolicy>(
   policy: Policy,
   before: FleetPolicy | undefined,
@@ -312,7 +321,10 @@ function withUnconfirmedCount<Policy extends FleetPolicy>(
   ) as Policy;
 }
 
-/** Returns the limits that still apply for some time, if more than one more host could go down than by them. */
+/**
+ * Returns the old limits, which stay in force for a while if the change would let two or more extra
+ * hosts go down.
+ */
 function pastLimits(
   fleet: Fleet,
   group: string | undefined,
@@ -331,7 +343,8 @@ function pastLimits(
     if (!isRaisedFrom(before)) return undefined;
     return { ...next, grants: fleet.guard.grants, limit, zoneLimit, writeOff };
   }
-  // An earlier raise still waits. A further one begins the wait anew, with the lower limits.
+  // An earlier increase is still delayed. Another one restarts the delay and keeps the lower
+  // limits.
   const unlimited = group === undefined ? Number.POSITIVE_INFINITY : 0;
   const most = (usage: Usage, limits: Limits): number => downMax(usage, limits, unlimited);
   const shared = group === undefined ? fleet.usage : fleet.group(group).usage;

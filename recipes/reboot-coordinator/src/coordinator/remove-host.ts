@@ -16,8 +16,9 @@ export interface HostRemoval {
 }
 
 /**
- * Deletes the record of a host, and releases its slot. A pause of the host lasts, because an operator may be repairing the host.
- * @returns false if there is no such record, or it has changed since `revision`.
+ * Deletes a host's record and releases its slot. Any pause remains, because an operator may be
+ * repairing the host.
+ * @returns false if the record doesn't exist or has changed since `revision`.
  */
 export async function removeHost(
   store: FleetStore,
@@ -29,7 +30,7 @@ export async function removeHost(
     const kv = await client.get(keys.host(host), call);
     if (kv === undefined) return false;
     if (revision !== undefined && kv.modRevision !== revision) return false;
-    // An invalid record stops all grants, so its removal must be possible.
+    // An invalid record prevents all grants, so it must be possible to remove one.
     const record = ifValid(() => readHostOf(host, recordText(kv)));
     const { name, group, grant } = record ?? {};
     const guard = await client.get(keys.guard, call);
@@ -44,7 +45,7 @@ export async function removeHost(
     const pace = JSON.stringify({ releasedAt: at });
     const reply = await client.txn(
       {
-        // With fewer hosts, a percentage gives fewer slots: concurrent grants must fail.
+        // Removing a host can shrink a percentage limit, so concurrent grants must fail.
         compare: [
           compare.modRevision(keys.host(host), '=', kv.modRevision),
           compare.modRevision(keys.guard, '=', guard?.modRevision ?? 0),

@@ -1,8 +1,8 @@
 /**
- * Asks hosts to run their checks once more, so that no decision rests on a host that has failed in
- * the last seconds.
- * To ask, the coordinator removes the last result from the host's record. So a silent host is never
- * taken for a healthy one. This needs no new key or permission, so agents of 1.0 answer too.
+ * Asks hosts to rerun their health checks, so that no decision relies on a host that has just
+ * failed. The coordinator does this by clearing the last result in the host's record, so an
+ * unresponsive host is never mistaken for a healthy one. No new key or permission is needed, so 1.0
+ * agents respond too.
  */
 import { type CallOptions, compare } from '@lockstep/client';
 import type { Fleet } from '../policy/fleet.ts';
@@ -15,14 +15,15 @@ import { withPlace } from '../policy/steps/requests.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 
 /**
- * The hosts of a larger group, zone or fleet are not asked, so that the cost of a reboot does not grow with the fleet.
- * Also the number of hosts in a transaction.
+ * Groups, zones and fleets with more hosts are skipped, so that the cost of a reboot doesn't grow
+ * with the fleet. Also the number of hosts per transaction.
  */
 const askedMax = 50;
 
 /**
- * Asks the hosts that share a limit with one of these hosts.
- * @returns the revision of the last write; 0 if nobody had to be asked; undefined if a record has changed meanwhile.
+ * Requests a rerun from every host that shares a limit with one of these hosts.
+ * @returns the revision of the last write; 0 if there was no host to ask; undefined if a record has
+ * changed in the meantime.
  */
 export async function askNeighbours(
   store: FleetStore,

@@ -7,8 +7,8 @@ const reason =
   'the store was restored or replaced, so recent slots and pauses may be lost; check which hosts are down and reapply any pauses and reboot requests';
 
 /**
- * Pauses a fleet whose records come from another history of the store. A host may be down with a slot that they lack, and a
- * version may have been paused since.
+ * Pauses the fleet if the store has been restored or replaced. The records may then be missing the
+ * slot of a host that is down, or a recent pause of a version.
  */
 export class StoreMark {
   readonly #store: FleetStore;
@@ -30,7 +30,7 @@ export class StoreMark {
     const differs = (one: unknown, other: unknown): boolean =>
       one !== undefined && other !== undefined && one !== other;
     const isReplaced = differs(was.clusterId, clusterId) || differs(was.historyId, historyId);
-    // A store names its history only some moments after its start.
+    // A store doesn't report its history ID until shortly after startup.
     if (!isReplaced && kv !== undefined && (kv.wireValue === mark || historyId === undefined)) {
       this.#known = mark;
       return kv.modRevision;
@@ -57,7 +57,7 @@ export class StoreMark {
   }
 }
 
-/** A value that cannot be read counts as no mark. */
+/** An unreadable value is treated as missing. */
 function markIn(value: unknown): { readonly clusterId?: unknown; readonly historyId?: unknown } {
   try {
     return { ...JSON.parse(String(value)) };

@@ -7,7 +7,7 @@ import { readCoordination } from './coordinate.ts';
 
 const checkEveryMs = 10_000;
 
-/** Notices that no coordinator is elected. Meanwhile it adds the history rows for alerts, which the coordinator would add. */
+/** Detects when no coordinator is elected, and records alerts in the history in its place. */
 export class Vacancy {
   readonly #client: Client;
   readonly #view: FleetView;
@@ -41,7 +41,7 @@ export class Vacancy {
         if (isRunning) rows = new AlertRows(client);
         else await rows.write(fleet, this.circumstances, signal);
       } catch (error) {
-        // The view and the elections of this process report the same errors.
+        // This process's fleet view and elections already report the same errors.
         if (!signal.aborted && !(error instanceof LockstepError)) throw error;
       }
     }

@@ -6,7 +6,8 @@ import { FleetClock } from '../store/fleet-clock.ts';
 import { readCoordination } from './coordinate.ts';
 
 /**
- * Adds the reason why waiting hosts get no slot if no process runs {@link coordinate}.
+ * Adds a wait reason to the status if hosts are waiting and no process is running
+ * {@link coordinate}.
  * @param fleet the fleet's name.
  */
 export async function withCoordinator(

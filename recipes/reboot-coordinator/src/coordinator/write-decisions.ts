@@ -13,31 +13,30 @@ import type { FleetStore } from '../store/fleet-store.ts';
 import { type ConditionCheck, Conditions } from './conditions.ts';
 import { askNeighbours } from './roll-call.ts';
 
-/** The records on which a decision rests. */
 export interface Seen {
   readonly fleet: Fleet;
   readonly revision: number;
   readonly signal: AbortSignal;
 }
 
-/** Enough for a check that has just begun, and for one more. */
+/** Long enough for a check that has just started, plus one more. */
 const answerMsMax = 25_000;
-/** Later, the hosts are asked again before a grant. */
+/** After this long, hosts must rerun their checks again before a grant. */
 const roundMsMax = 60_000;
 
 /**
- * Writes the two decisions about a reboot: the grant, and the verdict after the drain. Each takes two steps of the
- * coordinator. The first checks the conditions and asks the neighbours of the host. The second decides anew with their
- * answers.
+ * Writes the two decisions about a reboot: the grant, and the recheck after the drain. Each takes
+ * two coordinator steps. The first checks the conditions and asks the host's neighbors to rerun
+ * their checks, and the second decides again with the results.
  *
  * The methods return the revision that the coordinator must have read before its next step.
  */
 export class Decisions {
   readonly #store: FleetStore;
   readonly #conditions: Conditions;
-  /** The hosts for whose grant the neighbours were asked, by id. */
+  /** The hosts awaiting a grant whose neighbors have been asked to rerun their checks, by ID. */
   readonly #beforeGrant = new Map<string, { readonly at: number; readonly group: string }>();
-  /** The drains after which the neighbours were asked, by {@link drainOf}. */
+  /** The drains whose recheck has started, by {@link drainIdOf}. */
   #afterDrain = new Map<string, { readonly at: number; readonly unmet: readonly string[] }>();
 
   constructor(store: FleetStore, checkConditions: ConditionCheck | undefined) {
@@ -45,7 +44,7 @@ export class Decisions {
     this.#conditions = new Conditions(store, checkConditions);
   }
 
-  /** When a verdict is due although hosts have not answered. */
+  /** When the next recheck must be decided, even if some hosts haven't responded. */
   get dueAt(): number {
     return Math.min(...[...this.#afterDrain.values()].map(({ at }) => at + answerMsMax));
   }
@@ -54,7 +53,7 @@ export class Decisions {
   async grant(grants: readonly Granting[], seen: Seen): Promise<number | undefined> {
     const { fleet, revision, signal } = seen;
     const { clock } = this.#store;
-    // All answers have come, and they permit no grant.
+    // Every host has responded, and the results allow no grant.
     const isOver = grants.length === 0 && fleet.usage.count('asked') === 0;
     for (const [id, { at }] of this.#beforeGrant) {
       if (isOver || clock.now() > at + roundMsMax) this.#beforeGrant.delete(id);
@@ -74,7 +73,7 @@ export class Decisions {
     return askedAt;
   }
 
-  /** Takes the next step towards a verdict. @returns undefined if there is nothing to do now. */
+  /** Takes the next step of a recheck. @returns undefined if there is nothing to do now. */
   async judge(what: Circumstances, seen: Seen): Promise<number | undefined> {
     const { fleet, revision, signal } = seen;
     const { holders } = fleet;
@@ -162,7 +161,10 @@ export class Decisions {
     return reply.header.revision;
   }
 
-  /** No policy, pause, failure or breaker was written since the decision. Deletions can only permit more. */
+  /**
+   * Requires that no policy, pause, failure or breaker has been written since the decision.
+   * Deletions are safe, because they only allow more.
+   */
   #noNewStops(revision: number): Compare[] {
     const { keys } = this.#store;
     const prefixes = [keys.groups, keys.pauses, keys.allFailures, keys.breakers];
@@ -172,12 +174,12 @@ export class Decisions {
   }
 }
 
-/** An agent that was restarted drains again with the same slot. */
+/** Includes the time, because a restarted agent drains again with the same slot. */
 function drainOf({ phase }: FleetHost): string {
   return phase.kind === 'drained' ? `${phase.slot.id} ${phase.drain.at}` : '';
 }
 
-/** Returns true if a coordinator of 1.0 has granted the slot to an agent that could wait for a verdict. */
+/** Returns whether a 1.0 coordinator granted the slot to an agent that supports rechecks. */
 function drainsWithoutVerdict({ phase, alive }: FleetHost): boolean {
   const isUnmarked = slotOf(phase)?.needsVerdict !== true;
   return stateOf(phase) === 'draining' && isUnmarked && alive?.tellsFaults === true;

@@ -3,7 +3,7 @@ import type { Fleet } from '../policy/fleet.ts';
 import { passesOf } from '../policy/passes.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 
-/** Hosts that change between two checks cannot delay a record for longer. */
+/** Bounds how late a pass is recorded if hosts change between checks. */
 const checkEveryMs = 60_000;
 
 /** Records the canary passes that are due, and deletes those that a failure contradicts. */

@@ -14,9 +14,10 @@ export interface FleetAt {
 }
 
 /**
- * Records one stop that is due, so that it outlasts its failures, or one release of packages. Versions come first, because the end of a breaker deletes
- * the failures of its group.
- * @returns the revision at which to look again; undefined if no stop is due.
+ * Records one pending version block or halted rollout, so that it outlasts its failures, or
+ * unblocks one set of packages. Versions come first, because resetting a circuit breaker deletes
+ * its group's failures.
+ * @returns the revision at which to check again; undefined if nothing is pending.
  */
 export async function writeStop(
   store: FleetStore,

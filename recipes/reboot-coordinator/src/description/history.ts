@@ -25,7 +25,7 @@ export function logLine(entry: HistoryEntry): string {
   return `${new Date(at).toISOString()} ${kind}${who}${of}${slot}, by ${by}${reasonOf(entry)}`;
 }
 
-/** What follows the name of the host or the group. A turn may be a reboot or an installation. */
+/** The text that follows the host or group name. A slot may be for a reboot or an installation. */
 const sentences: Partial<Readonly<Record<HistoryKind, (version: string | undefined) => string>>> = {
   granted: () => 'acquired a slot',
   done: (version) => `is back in service${version === undefined ? '' : ` on ${version}`}`,
@@ -60,7 +60,10 @@ function reasonOf(entry: HistoryEntry): string {
   return reason === '' ? '' : `: ${reason}`;
 }
 
-/** Returns the reason of an entry. Entries of policies have the policy as JSON, of which people read the settings. */
+/**
+ * Returns an entry's reason. Policy changes store the policy as JSON, which is formatted as
+ * readable settings.
+ */
 export function entryReason({ kind, reason = '' }: HistoryEntry): string {
   if (kind !== 'group set' && kind !== 'fleet set') return reason;
   try {

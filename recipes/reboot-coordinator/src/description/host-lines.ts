@@ -48,7 +48,7 @@ export function hostLines(host: HostStatus, now: number, timeZone = 'UTC'): stri
   return [...lines, 'why it is not rebooting:', ...reasons, ...orderLines(host)];
 }
 
-/** Returns the orders that let a waiting host go earlier. */
+/** Returns the commands that let a waiting host reboot sooner. */
 function orderLines(host: HostStatus): string[] {
   const [{ isAlive, whyNot = [] }, id] = [host, hostWord(host)];
   const lines: string[] = [];
@@ -56,7 +56,7 @@ function orderLines(host: HostStatus): string[] {
   if (redCheckOf(host) !== undefined && isAlive && isAmongDown) {
     lines.push(`only if it is not serving traffic: lockstep reboot now ${id}`);
   }
-  // A host whose agent has just started has nothing to try again.
+  // A host whose agent has just started has nothing to retry.
   if (whyNot.some(({ kind, until }) => kind === 'later' && until !== undefined)) {
     lines.push(`to retry immediately: lockstep reboot now ${id}`);
   }

@@ -12,7 +12,7 @@ import type { FleetStatus, HostStatus } from '../policy/status.ts';
 import { obstacleOf } from '../policy/steps/unknown-need.ts';
 import { roundedDuration } from './time.ts';
 
-/** Returns the first problem of these kinds. The time does not change the words of a problem. */
+/** Returns the first problem of these kinds. Its wording doesn't depend on the current time. */
 function problemOf(
   host: HostStatus,
   ...kinds: readonly HostProblem['kind'][]
@@ -49,8 +49,8 @@ export function causeText({ request, failure, refusedAt }: HostStatus): string {
 }
 
 /**
- * Returns why a host with a slot may not go on by itself; undefined if it does.
- * @param now lets the text say how long a wait lasts at most.
+ * Returns what is holding up a host with a slot, if anything.
+ * @param now if given, the text includes the maximum remaining wait.
  */
 export function delayText(host: HostStatus, now?: number): string | undefined {
   const phase = decodePhase(host);
@@ -71,7 +71,7 @@ export function delayText(host: HostStatus, now?: number): string | undefined {
   return `it is waiting for ${what}${left}`;
 }
 
-/** Returns why the host is not known to be patched, besides a request for a reboot. */
+/** Returns why the host may be unpatched, apart from a pending reboot request. */
 export function unknownNeedText(host: HostStatus): string | undefined {
   const { kind, why } = problemOf(host, ...doubtKinds) ?? {};
   if (kind === undefined) return undefined;
@@ -81,7 +81,10 @@ export function unknownNeedText(host: HostStatus): string | undefined {
     : `cannot tell whether it needs a reboot: ${why}`;
 }
 
-/** Returns why a check of the host fails. On an order, such a host goes although others are down. */
+/**
+ * Returns why the host's checks are failing. A manual reboot of such a host proceeds even while
+ * others are down.
+ */
 export function redCheckOf({ unfit, unfitCause }: HostStatus): string | undefined {
   return unfitCause === undefined ? unfit : undefined;
 }
@@ -91,7 +94,10 @@ export function noChecksText(host: HostStatus): string | undefined {
   return problem && `no checks: ${problem.why}`;
 }
 
-/** Describes each machine that was refused for this host, and names the commands that end this. */
+/**
+ * Describes each machine that was rejected for using this host's ID, with the commands that resolve
+ * the conflict.
+ */
 export function refusalTexts(host: HostStatus, now: number): string[] {
   return hostProblems(host, now)
     .filter(({ kind }) => kind === 'refused' || kind === 'clone')
@@ -102,14 +108,14 @@ export function refusalTexts(host: HostStatus, now: number): string[] {
     });
 }
 
-/** Returns the problem for which a host is down. */
+/** Returns the problem that makes a host count as down. */
 function downProblemOf(host: HostStatus): HostProblem | undefined {
   return host.grant === undefined
     ? problemOf(host, 'left', 'absent', 'red', 'starting')
     : problemOf(host, 'failed', 'overdue');
 }
 
-/** Returns the command that helps a host that is down, if it does not come back by itself. */
+/** Returns the remedy for a host that is down and doesn't recover automatically. */
 export function cureText(host: HostStatus): string {
   return downProblemOf(host)?.cure ?? '';
 }
@@ -121,7 +127,7 @@ export function downText(host: HostStatus, now: number): string {
   return why === undefined ? state : `${state}: ${why}`;
 }
 
-/** Appends the remaining time of a reason that expires by itself. */
+/** Appends the remaining time if the wait reason expires automatically. */
 export function reasonText({ kind, message, until }: Block, now: number): string {
   if (until === undefined || until <= now) return message;
   const time = roundedDuration(until - now);
@@ -133,7 +139,7 @@ export function reasonText({ kind, message, until }: Block, now: number): string
     // The message ends with the time at which the window opens.
     case 'window_closed':
       return `${message}, in ${time}`;
-    // The message ends with the command that lets the others go after an order that raised a limit.
+    // The message ends with the command that skips the delay after a limit increase.
     case 'full':
       return `${message}, or wait ${time}`;
     default:
@@ -141,7 +147,7 @@ export function reasonText({ kind, message, until }: Block, now: number): string
   }
 }
 
-/** Says which of these hosts wait because of a block of their group or the fleet. */
+/** Describes which of these hosts are waiting for a group-wide or fleet-wide reason. */
 export function blockText(block: Block, hosts: readonly HostStatus[], now: number): string {
   const names = hosts
     .filter(({ whyNot }) => whyNot?.some(({ kind }) => kind === block.kind))
@@ -149,7 +155,7 @@ export function blockText(block: Block, hosts: readonly HostStatus[], now: numbe
   return waitSentence(names, { ...block, message: reasonText(block, now) });
 }
 
-/** Returns the blocks that apply only to this host, not to its whole group or fleet. */
+/** Returns the wait reasons specific to this host, as opposed to its whole group or fleet. */
 export function ownReasons(status: FleetStatus, host: HostStatus): readonly Block[] {
   const group = status.groups.find(({ name }) => name === host.group);
   const shared = new Set(

@@ -1,6 +1,6 @@
 /**
- * Describes the state of a fleet as text, for the command, the console and webhooks. The texts contain names and
- * reasons that hosts supply, so callers must escape them.
+ * Describes a fleet's state as text for the CLI, the console and webhooks. The strings contain
+ * names and reasons supplied by hosts, so callers must escape them.
  */
 export { isDown } from '../policy/problems-of-host.ts';
 export { orderText } from '../policy/records/records.ts';

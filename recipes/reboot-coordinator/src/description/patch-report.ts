@@ -22,7 +22,7 @@ export interface PatchReport {
   readonly waiting: readonly ReportedHost[];
   /** The hosts that have an update but neither install it nor request a reboot for it. */
   readonly outdated?: readonly ReportedHost[] | undefined;
-  /** The hosts of which nobody knows whether they need a reboot. */
+  /** The hosts for which it is unknown whether they need a reboot. */
   readonly unknown: readonly ReportedHost[];
   readonly standstills: readonly {
     readonly group: string;
@@ -84,7 +84,7 @@ function waitText(host: HostStatus, now: number): string {
   return failure === undefined ? stateText(host) : `${stateText(host)}: ${failure.reason}`;
 }
 
-/** The records do not tell which agents install updates, or ask needrestart. */
+/** The records don't show which agents install updates or use needrestart. */
 const notChecked: readonly string[] = [
   'not checked: updates that are not installed yet (unless the agent uses --install)',
   'not checked: services still using outdated libraries (unless the host has needrestart)',

@@ -73,7 +73,7 @@ export class FleetLock {
   readonly #store: FleetStore;
   readonly #holdMs: number;
   readonly #whyNot: FleetLockOptions['whyNot'];
-  /** The number of open requests by host id. `isAsking` is cleared after the last one. */
+  /** The number of open requests by host ID. `isAsking` is cleared after the last one. */
   readonly #openRequests = new Map<string, number>();
   #alerts = { minute: 0, groups: new Set<string>() };
 
@@ -99,8 +99,8 @@ export class FleetLock {
   }
 
   /**
-   * UnlockIfHeld: releases the slot of the host, if any, and responds with 200. Refuses to release a slot of another group,
-   * because the request may come from another host with the same id.
+   * UnlockIfHeld: releases the slot of the host, if any, and responds with 200. Refuses to release
+   * a slot of another group, because the request may come from another host with the same ID.
    */
   steadyState(call: FleetLockCall): Promise<FleetLockAnswer> {
     return this.#answer(call, () => this.#unlock(call));
@@ -187,7 +187,8 @@ export class FleetLock {
       if (signal.aborted || leftMs <= 0) {
         // Use a slot that was granted at the last moment; otherwise it would stay unused.
         if (!signal.aborted && (await this.#take(kept)) === 'taken') return permitted;
-        // Determine the reason before `isAsking` is cleared: that would itself be reported as the reason.
+        // Get the reason before clearing `isAsking`, which would otherwise be reported as the
+        // reason.
         refusal ??= signal.aborted ? clientGone : this.#noSlot(id);
         isLast ||= close();
         if (!isLast || (await this.#disconnect(kept))) return refusal;
@@ -223,12 +224,15 @@ export class FleetLock {
     }
   }
 
-  /** Answers a host that has a slot already. The host has not rebooted yet, so a pause still stops it. It keeps the slot. */
+  /**
+   * Responds to a host that already has a slot. It hasn't rebooted yet, so a pause still holds it
+   * back, but it keeps the slot.
+   */
   async #repeated({ id, group, phase }: RegisteredHost): Promise<FleetLockAnswer> {
     const isFree = this.#keys.stops(group, id).map((key) => compare.missing(key));
     const { succeeded } = await this.#client.txn({ compare: isFree });
     if (!succeeded) return stoppedWithSlot;
-    // Zincati waits some minutes for logged-in users, but repeats a failed reboot without end.
+    // Zincati waits a few minutes for logged-in users, but retries a failed reboot forever.
     return phase.kind === 'overdue' ? this.#answerByWindows(id, group) : permitted;
   }
 
@@ -412,7 +416,7 @@ function wrongName(kind: string, check: () => string): FleetLockAnswer | undefin
   }
 }
 
-/** An invalid record permits no reboot. */
+/** Denies the reboot because a record is invalid. */
 function unreadable({ message }: Error): FleetLockAnswer {
   return { status: 503, kind: 'record_unreadable', value: message };
 }

@@ -1,4 +1,4 @@
-/** The one way to send an HTTP request. The entry `internal/node` may change with any version. */
+/** The shared HTTP client. The `internal/node` entry point may change in any version. */
 import { type IncomingMessage, request } from 'node:http';
 import { request as requestTls } from 'node:https';
 import type { Route } from '@lockstep/client/internal/node';
@@ -7,7 +7,7 @@ export interface HttpRequest {
   readonly headers?: Readonly<Record<string, string>> | undefined;
   /** A request with a body is a POST. */
   readonly body?: string | undefined;
-  /** Also ends the body of the response. */
+  /** Also aborts the response body. */
   readonly signal: AbortSignal;
   /** Default: a direct connection. */
   readonly connect?: Route['connect'];

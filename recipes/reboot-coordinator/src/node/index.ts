@@ -1,4 +1,4 @@
-/** The parts that need Node: the agent's Linux host, the answers to balancers, and webhooks. */
+/** The parts that need Node: the agent's Linux host, load balancer health checks and webhooks. */
 export { type Host, unknownVersion } from '../agent/host.ts';
 export { AgentCheck, type AgentCheckOptions } from './balancer/agent-check.ts';
 export * from './deprecated-exports.ts';

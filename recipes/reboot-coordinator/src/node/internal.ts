@@ -1,4 +1,4 @@
-/** Inner names that need Node, for the command. They may change with any version. */
+/** Internal Node-only exports for the CLI, which may change in any version. */
 
 export { readWebhooks, webhookUrl } from '../store/webhooks.ts';
 export { findLocalMember, isLocalAddress } from './agent/local-member.ts';

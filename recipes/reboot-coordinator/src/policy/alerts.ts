@@ -1,4 +1,6 @@
-/** Chooses the problems that a webhook is told at once, and words them as rows of the history. */
+/**
+ * Selects the problems that webhooks are notified of immediately, and formats them as history rows.
+ */
 import type { Fleet } from './fleet.ts';
 import { type FleetHost, nameOf } from './fleet-host.ts';
 import type { Incident } from './incidents.ts';
@@ -10,7 +12,7 @@ import { policyDefaults } from './records/settings.ts';
 import type { Circumstances } from './rules/circumstances.ts';
 import { reasonsIn } from './rules/decision.ts';
 
-/** A condition that stops hosts until an operator acts. */
+/** A condition that holds up hosts until an operator intervenes. */
 export type Alert = Pick<HistoryEntry, 'host' | 'name' | 'group' | 'version' | 'reason'> & {
   readonly kind:
     | 'quarantined'
@@ -51,12 +53,12 @@ const announcedKinds: readonly Incident['kind'][] = [
   'undeclared',
 ];
 
-/** Returns whether the webhook has been told of the cause, so that the consequences need no message. */
+/** Returns whether the cause has its own notification, so that its consequences don't need one. */
 export function isAnnounced({ kind, version }: Incident): boolean {
   return version !== undefined || announcedKinds.includes(kind);
 }
 
-/** A quarantine is told when it holds a host back. */
+/** A quarantine is reported only when it holds a host back. */
 function quarantines({ ofHosts }: Findings): Alert[] {
   return ofHosts
     .filter(({ kind, host }) => kind === 'quarantined' && host.phase.kind === 'waiting')
@@ -65,7 +67,7 @@ function quarantines({ ofHosts }: Findings): Alert[] {
     });
 }
 
-/** An undeclared group is told when a host waits in it. */
+/** An undeclared group is reported only when one of its hosts is waiting. */
 function undeclared({ group: { name: group }, ofGroup }: Findings): Alert[] {
   const { host, name, since, cure: reason } = firstOf(ofGroup, 'undeclared') ?? {};
   if (since === undefined) return [];
@@ -83,7 +85,7 @@ function doubts(incidents: readonly Incident[]): Alert[] {
     .sort((a, b) => a.since - b.since);
 }
 
-/** A new block is news even if it holds no host back yet. */
+/** A newly blocked version is reported even if it isn't holding any host back yet. */
 function stoppedVersions(ofFleet: readonly FleetProblem[]): Alert[] {
   return ofFleet
     .filter(({ kind }) => kind === 'version-stopped')
@@ -98,7 +100,7 @@ const dayMs = 24 * 3_600_000;
 /** A pause can hold a large group. The alerts then name the hosts that have waited longest. */
 const namedMax = 10;
 
-/** Returns the alerts of a group's long waits, which begin anew each week. */
+/** Returns alerts for a group's long waits, which repeat weekly. */
 export function longWaits(
   fleet: Fleet,
   { group, ofHosts }: Findings,

@@ -2,7 +2,9 @@ import type { FleetHost } from './fleet-host.ts';
 import { isHolding } from './records/phases.ts';
 import { type GroupPolicy, policyDefaults } from './records/settings.ts';
 
-/** Returns whether the host's agent has stopped with `--decommission-on-stop`, and stays away. */
+/**
+ * Returns whether the host's agent was stopped with `--decommission-on-stop` and hasn't returned.
+ */
 export function hasLeft({ record, phase, alive }: FleetHost): boolean {
   return record.leftAt !== undefined && alive === undefined && !isHolding(phase);
 }

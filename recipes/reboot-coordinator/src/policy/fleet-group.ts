@@ -15,12 +15,15 @@ import { breakAfterOf } from './records/settings.ts';
 import { areTooMany } from './records/stops.ts';
 import { Usage } from './usage.ts';
 
-/** Whether a group tries updates first. This decides whether a failure with a version stops the version or the group. */
+/**
+ * Whether a group tests updates first, which determines whether a failure blocks the version or
+ * halts the group's rollout.
+ */
 export type CanaryRole =
   | { readonly kind: 'none' }
-  /** One failure stops the version. */
+  /** One failure blocks the version. */
   | { readonly kind: 'strict'; readonly stoppedVersions: ReadonlySet<string> }
-  /** The user lets several hosts fail before the version stops. */
+  /** The policy allows several hosts to fail before the version is blocked. */
   | { readonly kind: 'tolerant' };
 
 /** A group of hosts. `policy` is undefined while hosts name the group but no operator has declared it. */
@@ -31,7 +34,7 @@ export class FleetGroup {
   #both: { readonly of: Schedule; readonly schedule: Schedule } | undefined;
   paused: Order | undefined;
   pace: PaceRecord = {};
-  /** As recorded. `passesOf` adds those that are due. */
+  /** The recorded canary passes. `passesOf` adds those that are due. */
   passes: readonly Pass[] = [];
   unmet: UnmetCondition | undefined;
   /** The record of the open breaker. */
@@ -65,7 +68,10 @@ export class FleetGroup {
     this.policy = policy;
   }
 
-  /** Returns whether reboots may begin now: in the windows of both the group and the fleet, or by an order. */
+  /**
+   * Returns whether reboots may start now: within both the group's and the fleet's windows, or
+   * because an operator has opened the group.
+   */
   opening(fleet: Schedule, now: number): Opening {
     if (this.#both?.of !== fleet) {
       this.#both = { of: fleet, schedule: composed(fleet, this.#schedule) };
@@ -89,16 +95,20 @@ export class FleetGroup {
     if (this.isLimitHeldBack) return { count: 1 };
     const { limit } = this.policy ?? {};
     const { hosts, agents } = this.usage;
-    // Beside agents, an id of FleetLock may be that of a job, which serves nothing.
+    // In a group with agents, a FleetLock ID may belong to a job that serves no traffic, so count
+    // only the agents.
     return limit && agents > 0 && agents < hosts ? { count: slotsOf(limit, agents) } : limit;
   }
 
-  /** Whether the limit counts as 1, because it would leave no host up, and may be a percentage without its sign. */
+  /**
+   * Whether the limit is treated as 1 because it would leave no host up, and may be a percentage
+   * missing its `%`.
+   */
   get isLimitHeldBack(): boolean {
     const { limit, unconfirmedCount: count, keepsOneUp } = this.policy ?? {};
-    // Version 1.0 changes the limit alone.
+    // Version 1.0 changes the limit without updating `unconfirmedCount`.
     if (limit === undefined || !('count' in limit) || limit.count !== count) return false;
-    // Hosts without an agent are unknown until they ask, so their number says nothing.
+    // Hosts without an agent are unknown until they request a slot, so their count is unreliable.
     const { hosts, agents } = this.usage;
     return agents > 0 && (keepsOneUp ? count >= agents : agents === hosts && count > agents);
   }
@@ -121,25 +131,28 @@ export class FleetGroup {
     return this.breaker !== undefined;
   }
 
-  /** Whether the breaker is recorded or due. */
+  /** Whether the circuit breaker has tripped, even if that isn't recorded yet. */
   get isBreakerOpen(): boolean {
     if (this.isBroken) return true;
     const counted = [...this.failures.values()].filter((failure) => this.countsForBreaker(failure));
     return areTooMany(counted, breakAfterOf(this.name, this.policy));
   }
 
-  /** Returns false for a failure that the stop of its update answers. The group then goes on with newer updates. */
+  /**
+   * Returns false if blocking the update already deals with the failure, so that the group can
+   * continue with newer updates.
+   */
   countsForBreaker({ isFallback, version }: FailureRecord): boolean {
     if (isFallback === true) return false;
     const isAnswered = version !== undefined && answersFailureOn(this.canaryRole, version);
     if (!isAnswered || this.policy?.breakAfter !== undefined) return true;
-    // No stop holds back a host that cannot tell its next version.
+    // Blocking a version can't hold back a host that doesn't know its next version.
     return [...this.hosts.values()].some(({ alive, record }) =>
       alive === undefined ? record.via !== 'agent' : alive.knowsTarget !== true,
     );
   }
 
-  /** The group that tries versions for this one, unless that is this group itself. */
+  /** This group's canary group, unless it is its own canary. */
   get otherCanary(): string | undefined {
     return this.policy?.canary === this.name ? undefined : this.policy?.canary;
   }

@@ -15,8 +15,9 @@ export interface FleetHost {
 }
 
 /**
- * Returns whether the host is up, and how it counts against the limits if not. A host with an agent is up only while the
- * agent is connected and has proven that the checks are green. A host without an agent is up unless it holds a slot.
+ * Returns whether the host is up and, if not, how it counts against the limits. A host with an
+ * agent is up only while the agent is connected and has confirmed that the checks pass. A host
+ * without an agent is up unless it holds a slot.
  */
 export function useOf(host: FleetHost): HostUse {
   const { record, phase, health, alive } = host;
@@ -26,9 +27,11 @@ export function useOf(host: FleetHost): HostUse {
   return isAsked(health, alive?.session) ? 'asked' : 'up';
 }
 
-/** Returns whether the agent has begun a session, and the checks have not been green in it for the soak time yet. */
+/**
+ * Returns whether the checks have yet to pass for the soak period in the agent's current session.
+ */
 export function isUnproven({ phase, health, alive }: FleetHost): boolean {
-  // Agents of 0.1.0 name no session, and prove nothing.
+  // 0.1.0 agents report no session and never confirm their health.
   if (alive?.session === undefined || health.kind === 'red' || isHolding(phase)) return false;
   return health.kind === 'unproven' || health.session !== alive.session;
 }
@@ -38,20 +41,25 @@ export function isLeftOut({ health }: Pick<FleetHost, 'health'>): boolean {
   return health.kind === 'red' && health.cause !== 'check';
 }
 
-/** Returns whether the host must run its checks once more in this session of its agent. */
+/** Returns whether the host has been asked to rerun its checks in this agent session. */
 export function isAsked(health: Health, session: string | undefined): boolean {
   const proof = proofOf(health);
   return proof.kind === 'asked' && proof.session === session;
 }
 
-/** Returns the earliest time of the next grant. An order lets a host try at once, but only once. */
+/**
+ * Returns the earliest time for the next grant. An operator's request allows one immediate attempt.
+ */
 export function notBeforeOf({ phase, ordered }: FleetHost): number | undefined {
   return ordered !== undefined && ordered.at >= phase.since
     ? undefined
     : requestOf(phase)?.notBefore;
 }
 
-/** Returns whether an operator has ordered the host to reboot outside of the windows, and the order has not ended. */
+/**
+ * Returns whether the host has an unexpired operator request to reboot outside the maintenance
+ * windows.
+ */
 export function ignoresWindows({ ordered }: Pick<FleetHost, 'ordered'>, now: number): boolean {
   return ordered?.ignoresWindows === true && now < (ordered.until ?? Infinity);
 }
@@ -70,8 +78,8 @@ export function isConnected({ record, phase, alive }: FleetHost): boolean {
 }
 
 /**
- * Returns from when a FleetLock host is silent. Only a host that asks for a slot is known to exist,
- * because nothing tells that a host was replaced. Infinite for other hosts.
+ * Returns when a FleetLock host starts to count as silent, or infinity for other hosts. Nothing
+ * reports that a host was replaced, so it is only known to exist while it requests a slot.
  */
 export function silentFrom(host: FleetHost): number {
   const { record, phase } = host;

@@ -37,7 +37,7 @@ export class Fleet {
   readonly versions = new VersionStops();
   /** Versions that an operator has paused. Hosts that would reboot into these versions get no slot. */
   readonly pausedVersions: Map<string, Order> = this.versions.paused;
-  /** Pauses, and orders to reboot now, that end by themselves, by key. */
+  /** Pauses and manual reboot requests that expire automatically, by key. */
   readonly pauseEnds = new Map<string, PauseEnd>();
   pace: PaceRecord = {};
   unmet: UnmetCondition | undefined;
@@ -47,15 +47,15 @@ export class Fleet {
   readonly zones = new Map<string, Usage>();
   readonly groups = new Map<string, FleetGroup>();
   readonly members = new Map<string, FleetHost>();
-  /** Hosts that have left for good, by id. */
+  /** Hosts that have left permanently, by ID. */
   readonly left = new Map<string, FleetHost>();
-  /** Hosts whose agent is not connected, or was not when their record was last written, by id. */
+  /** Hosts whose agent is not connected, or was not when their record was last written, by ID. */
   readonly absent = new Map<string, FleetHost>();
   /** The webhooks whose messages do not arrive, by the hash of their URL. */
   readonly undelivered = new Map<string, Undelivered>();
   /** Errors of invalid records, by key. Nothing is granted while there are any. */
   readonly unreadable = new Map<string, string>();
-  /** Versions that failures have stopped. Hosts that would reboot into these versions get no slot. */
+  /** Versions blocked by failures. Hosts that would reboot into these versions get no slot. */
   blockedVersions: ReadonlySet<string> = new Set();
   readonly #hosts = new Map<string, FleetHost>();
   /** How each host was counted, to subtract the same when its record changes. */
@@ -125,7 +125,7 @@ export class Fleet {
         this.unmet = value === undefined ? undefined : readUnmet(value);
         return;
       case 'undelivered': {
-        // This record hides no host and no limit, so reboots go on if it cannot be read.
+        // This record doesn't affect any host or limit, so reboots continue if it is unreadable.
         const found = value === undefined ? undefined : ifValid(() => readUndelivered(value));
         if (found === undefined) this.undelivered.delete(what.webhook);
         else this.undelivered.set(what.webhook, found);
@@ -145,7 +145,7 @@ export class Fleet {
         });
       case 'now': {
         const order = value === undefined ? undefined : readOrder(value);
-        // The agent requests a reboot for the order of a group, as for an update.
+        // For a group-wide request, the agent queues for a reboot just as it does for an update.
         return this.#annotate(what.host, { ordered: order?.isForGroup ? undefined : order });
       }
       default:
@@ -170,7 +170,7 @@ export class Fleet {
         group.pace = value === undefined ? {} : readPace(value);
         break;
       case 'passes':
-        // Without its passes, a group only tests updates again, so an invalid record stops nothing.
+        // Losing its passes only makes a group retest updates, so an invalid record can be ignored.
         group.passes = ifValid(() => readPasses(value ?? '').passes) ?? [];
         break;
       case 'conditions':
@@ -273,7 +273,7 @@ export class Fleet {
     this.#counted.set(id, { use, waiting: this.#enqueue(host, group) });
   }
 
-  /** Queues a waiting host, unless a rule about the host itself blocks it for more than some time. */
+  /** Queues a waiting host, unless a host-only rule holds it back indefinitely. */
   #enqueue(host: FleetHost, group: FleetGroup): Waiting | undefined {
     const { phase, record } = host;
     if (phase.kind !== 'waiting') return undefined;
@@ -287,8 +287,9 @@ export class Fleet {
   }
 
   /**
-   * Brings the counts and queues of a group to this time: hosts become silent, and hosts whose `notBefore` has passed are queued.
-   * @returns the earliest `notBefore` of the others.
+   * Advances a group's counts and queues to this time: inactive FleetLock hosts become `silent`,
+   * and hosts whose `notBefore` has passed are queued.
+   * @returns the earliest remaining `notBefore`.
    */
   wake(group: FleetGroup, now: number): number | undefined {
     this.#wokenAt = now;
@@ -330,7 +331,10 @@ export class Fleet {
     if (zone.hosts === 0) this.zones.delete(record.zone);
   }
 
-  /** One failure of a canary stops its update. A threshold that a user has set for a group that tries only for itself stays. */
+  /**
+   * A single canary failure blocks an update, except that a group that is only its own canary keeps
+   * any configured threshold.
+   */
   #canaries(): Map<string, number> {
     const canaries = new Map<string, number>();
     for (const { name, policy } of this.groups.values()) {
@@ -369,7 +373,7 @@ export class Fleet {
 
 export interface PauseEnd {
   readonly until: number;
-  /** The revision of the order. */
+  /** The revision of the pause or request. */
   readonly revision: number;
 }
 
@@ -396,7 +400,7 @@ const noAnnotations = { alive: undefined, paused: undefined, ordered: undefined 
 function waitingOf({ record, revision, ordered }: FleetHost, request: Request): Waiting {
   return {
     host: record.id,
-    // Only an attempt that follows at once shows whether the drain itself makes a check fail.
+    // Only an immediate retry shows whether the drain itself makes a check fail.
     place: request.suspects?.length ? 0 : (request.place ?? revision),
     isOrdered: ordered !== undefined,
     isLast: request.isLast === true,

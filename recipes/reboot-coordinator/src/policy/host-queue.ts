@@ -1,6 +1,6 @@
 /**
- * An entry of a {@link HostQueue}. Hosts that an operator ordered to reboot come first, then the lowest `place`. Hosts that
- * must go last are behind the others.
+ * An entry in a {@link HostQueue}. Manual reboots come first and hosts that must reboot last come
+ * at the end. Otherwise the lowest `place` wins.
  */
 export interface Waiting {
   readonly host: string;

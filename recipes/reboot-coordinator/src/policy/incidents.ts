@@ -72,7 +72,8 @@ export function incidentsIn(
     if (!found.get(key)?.problems.push(symptom)) found.set(key, { cause, problems: [symptom] });
   };
   for (const problem of ofFleet) {
-    // Even a block that holds nobody back belongs to the story of a host that is still down.
+    // Even a blocked version that holds nobody back is part of the incident of a host that is still
+    // down.
     if (problem.needsPerson || problem.version !== undefined)
       add(causes.ofFleet(problem), { ...problem, of: 'fleet' });
   }

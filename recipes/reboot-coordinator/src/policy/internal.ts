@@ -1,4 +1,4 @@
-/** Inner names of the policy, for the command and the console. They may change with any version. */
+/** Internal policy exports for the CLI and the console, which may change in any version. */
 export { Schedule } from './calendar/schedule.ts';
 export { zonesOf } from './calendar/shown-time.ts';
 export { storedCalendar } from './calendar/typed-window.ts';

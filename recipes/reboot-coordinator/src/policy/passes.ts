@@ -10,7 +10,10 @@ import type { FailureRecord, Pass } from './records/records.ts';
 import { policyDefaults } from './records/settings.ts';
 import { isClockPaused } from './steps/healthy-time.ts';
 
-/** Bounds the size of a group's record. Hosts that still run an update keep vouching for it. */
+/**
+ * Bounds the size of a group's record. Hosts that still run an update continue to count as evidence
+ * for it.
+ */
 const passesMax = 30;
 
 /** Returns the lengths of the canary periods for which the hosts of this group test updates, shortest first. */
@@ -39,7 +42,7 @@ function healthySince(host: FleetHost): number | undefined {
   return phase.kind === 'done' ? phase.since : undefined;
 }
 
-/** Returns each update that a host can vouch for, with its healthy time so far. */
+/** Returns each update that a host has been testing, with its healthy time so far. */
 function evidenceOf(host: FleetHost, now: number): Pass[] {
   const { version, updatedAt, installed, retesting, earlier = [] } = host.record;
   // Agents up to 1.3 keep the healthy time of previous boots themselves.

@@ -1,4 +1,4 @@
-/** Says what is wrong with a host. Commands, the console, metrics and webhooks choose from this. */
+/** Diagnoses a host's problems for the CLI, the console, metrics and webhooks. */
 import { localTimeText } from './calendar/shown-time.ts';
 import { removalTimeOf } from './departure.ts';
 import { type FleetHost, isQuarantined, isUnproven, useOf } from './fleet-host.ts';
@@ -99,11 +99,14 @@ export function viewOf(host: FleetHost, policy: GroupPolicy | undefined): HostVi
     ...(removalAt === undefined ? {} : { removalAt }),
     ...(routineUntil === undefined ? {} : { routineUntil }),
   };
-  // Faster than spreading the record, and the metrics view each host.
+  // Faster than spreading the record, which matters because the metrics build a view of every host.
   return Object.assign({}, record, added);
 }
 
-/** A view names no session. These stand for an agent that has nothing to prove, and a new one. */
+/**
+ * A view has no session, so these stand in for an agent that has finished its soak period and one
+ * that hasn't.
+ */
 const provenAgent: AliveRecord = { bootId: '', instance: '' };
 const newAgent: AliveRecord = { ...provenAgent, session: '' };
 
@@ -125,7 +128,7 @@ export function isDown(host: HostView): boolean {
 /** Returns what is wrong with a host, the most urgent problem first. */
 export function hostProblems(host: HostView, now: number): readonly HostProblem[] {
   const departure = departureOf(host);
-  // The removal ends all other problems.
+  // Other problems no longer matter if the host is about to be removed.
   if (departure !== undefined) return [departure];
   const phase = decodePhase(host);
   return [
@@ -149,7 +152,7 @@ export function firstOf<One extends Problem>(
   return problems?.find(({ kind }) => kinds.includes(kind));
 }
 
-/** Returns why something is wrong, and then the cure. */
+/** Returns the problem's description, followed by its remedy. */
 export function problemText({ why, cure }: Problem): string {
   return cure === undefined ? why : `${why}; ${cure}`;
 }
@@ -174,7 +177,8 @@ function slotCureOf(host: HostView, phase: Phase): string {
   const [{ via, isAlive, unfit }, id] = [host, hostWord(host)];
   if (via !== 'agent')
     return `check its console, and only if it cannot be recovered, run: lockstep reboot release ${id} --reason WHY`;
-  // A released slot would be used up by the same host again, as long as it is down.
+  // Releasing the slot wouldn't help, because the host counts against the limit for as long as it
+  // is down.
   if (!isAlive)
     return `check its console, and only if it cannot be recovered, run: lockstep reboot decommission ${id}`;
   const isBack = phase.kind === 'overdue' && phase.step === 'verifying' && unfit === undefined;
@@ -218,7 +222,7 @@ function refusalsOf(host: HostView, now: number): HostProblem[] {
   return [...clones, ...others];
 }
 
-/** A host with a slot is expected to be away, or red, until it is overdue. */
+/** A host with a slot is expected to be disconnected or unhealthy until it becomes overdue. */
 function absenceOf(host: HostView, phase: Phase): HostProblem | undefined {
   if (host.isAlive) return undefined;
   const why = 'its agent is not responding';
@@ -241,7 +245,7 @@ function healthOf(host: HostView, phase: Phase, now: number): HostProblem | unde
   return { kind: 'red', since, why: `a check is failing: ${why}`, cure: repair, needsPerson };
 }
 
-/** A host has no proof at all when it is new, and after an operator has released its slot. */
+/** A host is `unproven` when it is new, and after an operator has released its slot. */
 function whyUnverified({ isDrained }: HostView, health: Health): string {
   if (isDrained === true) return 'it is still drained';
   return health.kind === 'unproven'
@@ -252,7 +256,7 @@ function whyUnverified({ isDrained }: HostView, health: Health): string {
 /** The systems that use FleetLock publish an update every two to four weeks. */
 const fleetLockSilenceMs = 60 * 24 * 3_600_000;
 
-/** Returns why a host may need a reboot without saying so. */
+/** Returns why the host might need a reboot without reporting it. */
 function blindnessOf(host: HostView, phase: Phase, now: number): HostProblem | undefined {
   if (host.hidesFaults) {
     const why = 'its agent is too old to report failing sources';

@@ -38,7 +38,7 @@ function fleetOf(hosts: readonly Host[], others: Readonly<Record<string, object>
   return fleet;
 }
 
-/** Lists the kinds. A `!` marks those that need a person. */
+/** Lists the kinds. A `!` marks those that need an operator. */
 function kindsOf(problems: readonly Problem[] = []): string {
   return problems.map(({ kind, needsPerson }) => kind + (needsPerson ? '!' : '')).join(' ');
 }
@@ -121,13 +121,13 @@ for (const [what, fleet, kinds] of ofGroups) {
   });
 }
 
-test('a fleet has a problem for a stopped version, and for a record that cannot be read', () => {
+test("a fleet reports a problem for a blocked version and for an unreadable record", () => {
   const fallback = { ...failure, host: 'h0', group: 'web', version: 'v2', isFallback: true };
   const fleet = fleetOf([{}], { [keys.failure('web', '1')]: fallback, [keys.host('odd')]: {} });
   assert.equal(kindsOf(statusOf(fleet, { now }).problems), 'version-stopped stands-still!');
 });
 
-test('a stop names its hosts by their names, and advises a newer update before resume', () => {
+test("a block lists its hosts by name, and suggests a newer update before resume", () => {
   const failed = { ...failure, host: 'h0', group: 'web', version: 'v2', packages: ['ssl=2'] };
   const stop = { at: now, reason: '1 failure (h0: no network)', failures: [failed] };
   const hold = { by: 'coordinator', at: now, reason: stop.reason, stop };

@@ -1,4 +1,4 @@
-/** Says what is wrong with a group and with a fleet. `problems-of-host.ts` does so for a host. */
+/** Diagnoses group and fleet problems. See `host-problems.ts` for individual hosts. */
 import type { Fleet } from './fleet.ts';
 import type { FleetGroup } from './fleet-group.ts';
 import { type FleetHost, nameOf } from './fleet-host.ts';
@@ -19,7 +19,7 @@ export interface GroupProblem
   /** The ID and name of the host that this problem has delayed the longest. */
   readonly host?: string | undefined;
   readonly name?: string | undefined;
-  /** What is blocking the hosts. */
+  /** Why the hosts are waiting. */
   readonly block?: BlockKind | undefined;
   /** The blocked version that the hosts are waiting for. */
   readonly version?: string | undefined;
@@ -112,7 +112,7 @@ export function fleetProblems(fleet: Fleet, what: Circumstances): readonly Fleet
   const inEffect = blocksInEffect(fleet);
   const stops = [...fleet.blockedVersions].map((version): FleetProblem => {
     const stop = fleet.versions.stopOf(version, what.now);
-    // The same before and after the stop is recorded.
+    // This time stays the same when the block is recorded.
     const since = stop.failures?.[0]?.at ?? stop.at;
     const [why, cure] = [stopReason(fleet, stop, version), stopCure(fleet, stop, version)];
     return {

@@ -1,4 +1,7 @@
-/** A package from a failed batch is released once the failed host has passed a canary period with it. */
+/**
+ * A package from a failed batch is unblocked once the failed host has passed a canary period with
+ * it.
+ */
 import type { FleetState } from './fleet-state.ts';
 import { healthyMsOf, periodsOf } from './passes.ts';
 import type { FailureRecord, Stop } from './records/records.ts';
@@ -14,7 +17,7 @@ export interface Release {
   readonly stop: Stop | undefined;
 }
 
-/** Returns one release that is due, if any. */
+/** Returns the next set of packages to unblock, if any. */
 export function dueRelease(fleet: FleetState, now: number): Release | undefined {
   for (const [version, stop] of fleet.versions.recorded) {
     for (const failure of stop.failures ?? []) {

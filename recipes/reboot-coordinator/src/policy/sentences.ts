@@ -1,4 +1,4 @@
-/** Says what has happened to hosts, as a colleague would. */
+/** Describes what has happened to hosts in plain English. */
 import { type FleetHost, isUnproven, nameOf } from './fleet-host.ts';
 import { isHolding } from './records/phases.ts';
 import type { HostRecord } from './records/records.ts';
@@ -12,7 +12,10 @@ export function listText(all: readonly string[], count = all.length): string {
   return shown.length === 0 ? (last ?? '') : `${shown.join(', ')} and ${last}`;
 }
 
-/** Returns the word by which a command selects the host: its name, unless a shell would change that. */
+/**
+ * Returns the CLI argument that selects the host: its name, or its ID if the name would need shell
+ * quoting.
+ */
 export function hostWord({ id, name }: Pick<HostRecord, 'id' | 'name'>): string {
   return name !== undefined && /^\w[\w.-]*$/.test(name) ? name : id;
 }
@@ -54,7 +57,10 @@ function whyDown(host: FleetHost): readonly [one: string, several: string] {
   );
 }
 
-/** Says why a host that reboots in vain is stopped. A mere `resume` would let it reboot in vain again. */
+/**
+ * Explains why a host in a reboot loop is quarantined. Resuming it without a fix would only restart
+ * the loop.
+ */
 export function loopTexts(host: HostRecord): { readonly why: string; readonly cure: string } {
   const { boots = 0, cause = '' } = host.loop ?? {};
   return {

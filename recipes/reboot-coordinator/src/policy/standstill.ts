@@ -12,16 +12,16 @@ import type { Usage } from './usage.ts';
 export interface Standstill {
   /** When the group last made progress, or when its first host started waiting. */
   readonly since: number;
-  /** The host that has waited longest, and what is blocking it. */
+  /** The host that has waited longest, and its wait reason. */
   readonly host: string;
   readonly name: string;
   readonly block: Block;
 }
 
 /**
- * Returns a standstill for each kind of block, the oldest first, with the names of the hosts that wait for the same reason.
- * There is none while a host of the group can go on by
- * itself, or an operator has paused all that wait.
+ * Returns a standstill for each kind of wait reason, oldest first, with the names of the hosts that
+ * share the reason. Returns none if any host in the group can proceed automatically, or all waiting
+ * hosts are paused.
  */
 export function standstillsOf(
   group: FleetGroup,
@@ -59,16 +59,16 @@ export function standstillsOf(
     }));
 }
 
-/** What is behind a lasting block, and whether it is expected to go away on its own. */
+/** The cause of a lasting wait, and whether it is expected to clear on its own. */
 export interface Obstruction {
   readonly needsPerson: boolean;
-  /** The ID of the host whose outage causes the block. */
+  /** The ID of the host whose outage causes the wait. */
   readonly blockedBy?: string | undefined;
-  /** Set while routine work, such as a deploy, explains the block. */
+  /** Set while routine work, such as a deploy, explains the wait. */
   readonly isRoutine?: true | undefined;
 }
 
-/** @param waiter undefined for a block of the whole fleet. */
+/** @param waiter undefined for a fleet-wide wait reason. */
 export function obstructionOf(
   fleet: Fleet,
   block: Block,

@@ -1,4 +1,4 @@
-/** Says why failures have stopped a group or a version, and what to do then. */
+/** Explains why a rollout is halted or a version is blocked, and what to do about it. */
 import { nameOf } from './fleet-host.ts';
 import type { FleetState } from './fleet-state.ts';
 import { type FailureRecord, type Stop, versionWord } from './records/records.ts';
@@ -9,7 +9,7 @@ import { failedText, listText } from './sentences.ts';
  * @param about the version that the sentence has named already.
  */
 export function stopReason(fleet: FleetState, { reason, failures }: Stop, about?: string): string {
-  // Stops before 1.2 have only their reason.
+  // Records from before 1.2 have only a reason.
   if (failures === undefined || failures.length === 0) return `hosts failed (${reason})`;
   const sentence = ({ host: id, version, reason: why }: FailureRecord): string => {
     const host = fleet.hosts.get(id);
@@ -19,8 +19,8 @@ export function stopReason(fleet: FleetState, { reason, failures }: Stop, about?
 }
 
 /**
- * Waiting comes first, because `resume` lets hosts boot the version that has failed. A corrected
- * libc brings no newer version, so it needs that command.
+ * Suggests waiting first, because `resume` lets hosts boot the failed version. That command is
+ * still needed for a fixed libc, which doesn't change the version.
  */
 export function stopCure(fleet: FleetState, { failures = [] }: Stop, version: string): string {
   const broken = fleet.holders.filter(
@@ -44,7 +44,7 @@ export function resumeGroupCure(group: string): string {
   return `fix the hosts, then run: lockstep reboot resume --group ${group}`;
 }
 
-/** A resumed group boots the same version again, unless that is stopped or paused. */
+/** A resumed group boots the same version again, unless that version is blocked or paused. */
 export function groupCure(fleet: FleetState, group: string, { failures = [] }: Stop): string {
   const resume = resumeGroupCure(group);
   const isFree = (version: string): boolean =>

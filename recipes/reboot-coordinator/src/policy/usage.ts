@@ -5,9 +5,11 @@ import type { Limit } from './records/settings.ts';
 /**
  * How a host counts against the limits.
  * - `busy`: it holds a slot, and is neither failed nor overdue.
- * - `lost`: it is failed or overdue, or it has no slot and is disconnected, just started or red.
- * - `asked`: it was up, and has not yet answered the request to run its checks once more.
- * - `silent`: it has no agent, and has not asked for a slot lately. It may be gone, so a percentage leaves it out.
+ * - `lost`: it is failed or overdue, or it has no slot and is disconnected, just started or
+ *   unhealthy.
+ * - `asked`: it was up, but hasn't yet responded to a request to rerun its checks.
+ * - `silent`: it has no agent and hasn't requested a slot recently. It may be gone, so percentage
+ *   limits exclude it.
  */
 export type HostUse = 'up' | 'busy' | 'lost' | 'asked' | 'silent';
 
@@ -22,9 +24,9 @@ export interface Ignored {
 export class Usage {
   hosts = 0;
   agents = 0;
-  /** @deprecated Always 0: hosts with red checks count as `lost`. */
+  /** @deprecated Always 0: unhealthy hosts count as `lost`. */
   readonly unfit = 0;
-  /** The names of the hosts, by id. */
+  /** The names of the hosts, by ID. */
   readonly #names = {
     up: new Map<string, string>(),
     busy: new Map<string, string>(),
@@ -32,7 +34,7 @@ export class Usage {
     asked: new Map<string, string>(),
     silent: new Map<string, string>(),
   };
-  /** The lost hosts whose agents were stopped for good, so that they will be removed. */
+  /** The lost hosts whose agents were stopped permanently, and which will therefore be removed. */
   readonly #leaving = new Set<string>();
 
   add({ id, name = id, via, leftAt, grant }: HostRecord, use: HostUse, by: 1 | -1): void {
@@ -58,12 +60,12 @@ export class Usage {
     return names.size - ids.filter((id) => names.has(id)).length;
   }
 
-  /** Returns how many of the lost hosts will be removed without a person. */
+  /** Returns how many of the lost hosts will be removed automatically. */
   leaving({ ids = [] }: Ignored = {}): number {
     return this.#leaving.size - ids.filter((id) => this.#leaving.has(id)).length;
   }
 
-  /** Returns the ids and names of these hosts, in no certain order. */
+  /** Returns the IDs and names of these hosts, in no particular order. */
   entries(use: HostUse, { ids = [] }: Ignored = {}): [id: string, name: string][] {
     return [...this.#names[use]].filter(([id]) => !ids.includes(id));
   }

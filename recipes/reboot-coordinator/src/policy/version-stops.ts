@@ -1,14 +1,14 @@
 import type { FailureRecord, Order, Stop, VersionHold } from './records/records.ts';
 import { areTooMany, decodeHolds, stopFor, widened } from './records/stops.ts';
 
-/** The settings by which failures stop a version. */
+/** How many failures it takes to block a version. */
 export interface StopSettings {
   readonly breakAfter: number;
-  /** The canary groups, each with the number of its failures that stop a version. */
+  /** The number of failures that block a version, by canary group. */
   readonly canaries: ReadonlyMap<string, number>;
 }
 
-/** Follows the pauses, the stops and the failures of versions. */
+/** Tracks each version's pause, block and failures. */
 export class VersionStops {
   readonly paused = new Map<string, Order>();
   readonly recorded = new Map<string, Stop>();
@@ -32,7 +32,7 @@ export class VersionStops {
     this.#failures.set(next.version, (this.#failures.get(next.version) ?? new Set()).add(next));
   }
 
-  /** Returns the versions whose stop is recorded or due. */
+  /** Returns the blocked versions, including those that aren't recorded yet. */
   stopped({ breakAfter, canaries }: StopSettings): Set<string> {
     const stopped = new Set(this.recorded.keys());
     for (const [version, failures] of this.#failures) {
@@ -52,7 +52,7 @@ export class VersionStops {
     return stopped;
   }
 
-  /** Returns the stop of a stopped version, also if it is not recorded yet. */
+  /** Returns a blocked version's details, even if the block isn't recorded yet. */
   stopOf(version: string, now: number): Stop {
     const failures = this.#failures.get(version) ?? [];
     return widened(this.recorded.get(version) ?? stopFor(failures, now), failures);

@@ -12,8 +12,8 @@ export class HostRefusedError extends LockstepError {
 }
 
 /**
- * Returns the message of an error that is retried, with a next step if the store has refused the user.
- * @param rights the rights that the user needs.
+ * Returns the message for an error that will be retried. If access was denied, it names the
+ * permissions that the user needs.
  */
 export function troubleText(
   error: Error,
@@ -25,6 +25,7 @@ export function troubleText(
       ? `${message}; restart this process with valid credentials`
       : `${message}; the store requires authentication, so restart this process with credentials`;
   }
-  // The error names the key, which differs with each attempt; logs drop only equal sentences.
+  // The error names a different key on each attempt, and the log only suppresses identical
+  // messages.
   return error instanceof DeniedError ? `permission denied: the user needs ${rights}` : message;
 }

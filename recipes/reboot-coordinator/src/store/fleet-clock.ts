@@ -39,7 +39,10 @@ export class FleetClock {
     return error && `this machine's clock is ${error}; synchronize the clocks`;
   }
 
-  /** The error of this machine's clock: `7200 s ahead of the store's`; undefined if it is small or not known. */
+  /**
+   * This machine's clock skew, such as `7200 s ahead of the store's`; undefined if it is small or
+   * unknown.
+   */
   get error(): string | undefined {
     const apart = this.#offset === undefined ? 0 : this.#client.clock.wall() - this.now();
     if (Math.abs(apart) <= apartMsMax) return undefined;
@@ -51,7 +54,7 @@ export class FleetClock {
     return { now: this.now(), clockFault: this.fault, memberFault };
   }
 
-  /** Reads the time from a member. @throws any error of a call. */
+  /** Reads the time from a member. @throws any client error. */
   async sync(options: CallOptions = {}): Promise<void> {
     const { clock } = this.#client;
     const startedAt = clock.now();

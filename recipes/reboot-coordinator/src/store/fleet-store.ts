@@ -59,7 +59,7 @@ export class FleetStore {
   readonly client: Client;
   readonly keys: FleetKeys;
   readonly clock: FleetClock;
-  /** Part of the keys of history rows, which orders rows of the same millisecond. */
+  /** A sequence number for history keys, which keeps rows from the same millisecond in order. */
   #rows = 0;
 
   constructor(client: Client, keys: FleetKeys, clock: FleetClock) {
@@ -68,20 +68,26 @@ export class FleetStore {
     this.clock = clock;
   }
 
-  /** @throws InvalidError when the record is invalid, or any error of a call. */
+  /** @throws InvalidError when the record is invalid, or any client error. */
   async read(id: string, call: CallOptions = {}): Promise<StoredHost> {
     const kv = await this.client.get(this.keys.host(id), call);
     if (kv === undefined) return { host: undefined, revision: 0 };
     return { host: hostIn(kv, id), revision: kv.modRevision };
   }
 
-  /** Returns the policy of a group; undefined if the group is not declared. @throws as {@link read}. */
+  /**
+   * Returns the policy of a group; undefined if the group is not declared. @throws the same errors
+   * as {@link read}.
+   */
   async readPolicy(group: string, call: CallOptions = {}): Promise<GroupPolicy | undefined> {
     const kv = await this.client.get(this.keys.group(group), call);
     return kv === undefined ? undefined : rethrowAsInvalid(() => readGroup(recordText(kv)));
   }
 
-  /** Returns the policies of the declared groups by name, without those that cannot be read. @throws any error of a call. */
+  /**
+   * Returns the policies of the declared groups by name, without those that cannot be read. @throws
+   * any client error.
+   */
   async readPolicies({
     onUnreadable,
     ...call
@@ -99,7 +105,9 @@ export class FleetStore {
     return policies;
   }
 
-  /** Yields the records of all hosts, and skips those that are invalid. @throws any error of a call. */
+  /**
+   * Yields the records of all hosts, and skips those that are invalid. @throws any client error.
+   */
   async *hosts(call: CallOptions): AsyncGenerator<HostRecord> {
     for await (const { what, text } of this.records(this.keys.hosts, call)) {
       const record = what.kind === 'host' ? ifValid(() => readHostOf(what.host, text)) : undefined;
@@ -107,7 +115,7 @@ export class FleetStore {
     }
   }
 
-  /** Yields the records below a prefix, and skips keys that are none. @throws any error of a call. */
+  /** Yields the records under a prefix, skipping unrecognized keys. @throws any client error. */
   async *records(
     prefix: string,
     call: CallOptions,
@@ -120,7 +128,8 @@ export class FleetStore {
 
   /**
    * Writes a step if the record is unchanged.
-   * @throws any error of a call. After an AmbiguousError the step may have been written: read the record.
+   * @throws any client error. After an AmbiguousError the step may have been written: read the
+   * record.
    */
   async write(kept: StoredHost, given: Step, options: StepOptions): Promise<Outcome> {
     const step = withPlace(kept.host?.phase, kept.revision, given);
@@ -140,7 +149,10 @@ export class FleetStore {
     return { isWritten: false, isConditionFalse: now === kept.revision };
   }
 
-  /** Writes a step of the coordinator, if the record is still as the fleet has it. @throws as {@link write}. */
+  /**
+   * Writes a coordinator's step if the record hasn't changed since the fleet read it. @throws the
+   * same errors as {@link write}.
+   */
   writeAsCoordinator(
     { record, revision }: FleetHost,
     make: (host: RegisteredHost) => Step,
@@ -151,11 +163,13 @@ export class FleetStore {
   }
 
   /**
-   * Reads the record and writes the step that `make` returns. Retries if the record changes in between.
+   * Reads the record and writes the step that `make` returns. Retries if the record changes in
+   * between.
    * @param make returns the step, or undefined to write nothing.
    * @param known the record as the caller has last seen it. Saves the read if it leads to a write.
-   * @returns undefined if nothing was written: `make` returned undefined, or a condition of `options.if` is false.
-   * @throws the error of `make` (a PolicyError as InvalidError), or any error of a call.
+   * @returns undefined if nothing was written: `make` returned undefined, or a condition of
+   * `options.if` is false.
+   * @throws the error of `make` (a PolicyError as InvalidError), or any client error.
    */
   async change(
     id: string,
@@ -163,7 +177,7 @@ export class FleetStore {
     options: StepOptions,
     known?: StoredHost,
   ): Promise<Written | undefined> {
-    // A record that may be out of date proves no refusal.
+    // The cached record may be stale, so an error from `make` isn't conclusive.
     const guess = known && ifValid(() => make(known));
     const guessed = known && guess && (await this.write(known, guess, options));
     if (guessed?.isWritten) return guessed;
@@ -178,7 +192,10 @@ export class FleetStore {
     }
   }
 
-  /** Checks that the user may release a slot of the host, without writing. @throws DeniedError, or any error of a call. */
+  /**
+   * Checks that the user may release a slot of the host, without writing. @throws DeniedError, or
+   * any client error.
+   */
   async checkRelease({ id, group }: RegisteredHost, call: CallOptions = {}): Promise<void> {
     const { keys } = this;
     // The store authorises both branches of a transaction. This condition is never true.
@@ -207,7 +224,7 @@ export class FleetStore {
     if (step.endsOrder === true) operations.push(op.delete(keys.now(host.id)));
     if (kind !== undefined) {
       const request = requestOf(host.phase);
-      // A host that has failed may be back on the version before, or may never have left that.
+      // A failed host may be back on its previous version, or may never have left it.
       const version =
         failure?.version ?? (kind === 'failed' ? undefined : request?.target) ?? host.version;
       operations.push(
@@ -227,7 +244,7 @@ export class FleetStore {
     return [...operations, ...also];
   }
 
-  /** Returns the write of a failure that counts. */
+  /** Returns the operation that records a failure. */
   failureRow(
     { id: host, group }: Pick<RegisteredHost, 'id' | 'group'>,
     { id, ...failure }: NonNullable<Step['failure']>,
@@ -235,7 +252,9 @@ export class FleetStore {
     return op.put(this.keys.failure(group, id), JSON.stringify({ ...failure, host, group }));
   }
 
-  /** Returns the write of a history row. The key begins with the time, so the rows are sorted by age. */
+  /**
+   * Returns the operation that adds a history row. Keys start with the time, so rows sort by age.
+   */
   historyRow(entry: HistoryEntry): Operation<unknown> {
     const time = String(entry.at).padStart(15, '0');
     const number = String(this.#rows++ % 1e6).padStart(6, '0');
@@ -249,7 +268,7 @@ export function hostIn(kv: KeyValue, id: string): RegisteredHost {
   return decodeHost(rethrowAsInvalid(() => readHostOf(id, recordText(kv))));
 }
 
-/** Returns only the options that the client knows. */
+/** Keeps only the options that the client accepts. */
 export function callOf({ signal, timeoutMs }: CallOptions): CallOptions {
   return { signal, timeoutMs };
 }

@@ -57,7 +57,7 @@ export class FleetView {
     return this.#contactAt === undefined ? undefined : this.#client.clock.now() - this.#contactAt;
   }
 
-  /** Returns all blocks of a waiting host, those of the host itself first; undefined for other hosts. */
+  /** Returns all of a host's wait reasons, its own first; undefined unless it is waiting. */
   whyNot(id: string): readonly Block[] | undefined {
     const { fleet } = this;
     const host = fleet?.hosts.get(id);

@@ -32,7 +32,7 @@ interface Row {
   readonly entry: HistoryEntry;
 }
 
-/** Returns the newest matching rows, sorted from oldest to newest. @throws any error of a call. */
+/** Returns the newest matching rows, sorted from oldest to newest. @throws any client error. */
 export async function readHistory(
   client: Client,
   keys: FleetKeys,
@@ -42,9 +42,10 @@ export async function readHistory(
 }
 
 /**
- * Yields the rows of {@link readHistory} (with a `limit` of 0: none), then each new row. If the watch falls behind a
- * compaction, the rows in between are skipped; {@link readHistory} still returns them.
- * @throws any error of a call or a watch; the signal's reason.
+ * Yields the rows of {@link readHistory} (with a `limit` of 0: none), then each new row. If the
+ * watch falls behind a compaction, the rows in between are skipped; {@link readHistory} still
+ * returns them.
+ * @throws any client or watch error; the signal's reason.
  */
 export async function* followHistory(
   client: Client,
@@ -89,9 +90,7 @@ function matches(entry: HistoryEntry, { host, hostId = host, group }: HistoryOpt
   return group === undefined || entry.group === group;
 }
 
-/**
- * Reads in the order of revisions. The times in the keys come from the clocks of different writers, which may differ.
- */
+/** Reads in revision order, because the times in the keys come from different writers' clocks. */
 async function readRows(
   client: Client,
   keys: FleetKeys,

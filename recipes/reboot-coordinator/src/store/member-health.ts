@@ -20,7 +20,7 @@ export async function memberFaultOf(
   own?: string,
 ): Promise<string | undefined> {
   try {
-    // For a list that is not serializable, a gateway asks the members anew.
+    // A linearizable list makes a gateway query the members again.
     const members = await new Members(client).list({ ...call, serializable: own === undefined });
     const voters = members.filter(({ isLearner }) => !isLearner);
     const quorumFault = voterFault(voters.length);

@@ -1,4 +1,7 @@
-/** The webhooks to which the coordinators send messages. A URL is a secret, so people see only its origin. */
+/**
+ * The webhooks that coordinators send notifications to. The URLs are secret, so only their origins
+ * are displayed.
+ */
 import { type CallOptions, type Client, DeniedError, op } from '@lockstep/client';
 import { invalid } from '@lockstep/client/internal';
 import type { FleetKeys } from '../policy/records/keys.ts';
@@ -13,7 +16,7 @@ export interface StoredWebhooks {
 /** Each has an election and a watch of its own. */
 const webhooksMax = 10;
 
-/** @throws InvalidError when the record is invalid, or any error of a call. */
+/** @throws InvalidError when the record is invalid, or any client error. */
 export async function readWebhooks(
   client: Client,
   keys: FleetKeys,
@@ -30,7 +33,7 @@ export async function readWebhooks(
   }
 }
 
-/** @throws InvalidError when a URL is invalid, or any error of a call. */
+/** @throws InvalidError when a URL is invalid, or any client error. */
 export async function writeWebhooks(
   store: FleetStore,
   { urls: given, by }: { readonly urls: readonly string[]; readonly by: string },
@@ -43,11 +46,12 @@ export async function writeWebhooks(
     urls.length === 0 ? op.delete(keys.webhooks) : op.put(keys.webhooks, JSON.stringify(urls));
   const row = store.historyRow({ kind: 'fleet set', at: clock.now(), by, reason });
   await client.txn({ success: [change, row] }, call);
-  // What failed for an earlier URL is of no use any more. The next message tries these.
+  // Delivery failures for the old URLs no longer matter, and the next message will test the new
+  // ones.
   await client.delete({ prefix: keys.allUndelivered }, call).catch(unlessDenied);
 }
 
-/** A role of a user's own may lack the right to the records of undelivered messages. */
+/** A custom role may lack permission to access the delivery failure records. */
 export function unlessDenied(error: unknown): void {
   if (!(error instanceof DeniedError)) throw error;
 }

@@ -12,7 +12,10 @@ export interface FakePod {
   readonly isProtected?: boolean;
   /** Whether the pod stays after its eviction. */
   readonly neverEnds?: boolean;
-  /** Whether the pod moves to another node before its eviction, which only the account of that node may order. */
+  /**
+   * Whether the pod moves to another node before its eviction, which only that node's account may
+   * request.
+   */
   readonly moves?: boolean;
 }
 

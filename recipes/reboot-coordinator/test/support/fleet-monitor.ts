@@ -5,7 +5,7 @@ import { RecordedFleet, recordIn } from './recorded-fleet.ts';
 export interface ObservedMachine {
   readonly id: string;
   readonly isUp: boolean;
-  /** Whether the machine is up and its checks are green. */
+  /** Whether the machine is up and its checks pass. */
   readonly isInService: boolean;
   /** Whether this is a system container. */
   readonly isContainer: boolean;
@@ -38,13 +38,16 @@ const knownAfterMs = 60_000;
 const clockErrorMs = 5_000;
 
 /**
- * Follows the records and the machines of a fleet, without the code under test, and checks these rules:
- * - A host in service gets a slot only if, with it, the hosts that hold a slot or are out of service are within the limit.
- * - For 5 minutes, an order that lets several more hosts go down lets only one more go.
- * - A host gets a slot only in the windows of its group and the fleet.
- * - A slot remains until it is released, and a host releases it only when the machine that went down is back.
+ * Follows a fleet's records and machines, without the code under test, and checks these rules:
+ * - A host in service gets a slot only if, including it, the hosts that hold a slot or are out of
+ *   service are within the limit.
+ * - For 5 minutes, a policy change that lets several more hosts go down lets only one more go.
+ * - A host gets a slot only within the group's and the fleet's windows.
+ * - A slot remains until it is released, and a host releases it only when the machine that went
+ *   down is back.
  * - The machine that went down is not refused when it is back.
- * - A host does not reboot while an operator's pause lasts, even if the host was removed in the meantime.
+ * - A host does not reboot during an operator's pause, even if the host was removed in the
+ *   meantime.
  */
 export class FleetMonitor<Machine extends ObservedMachine = ObservedMachine> {
   readonly #cluster: TestCluster;
@@ -70,7 +73,7 @@ export class FleetMonitor<Machine extends ObservedMachine = ObservedMachine> {
   readonly released: string[] = [];
   /** The highest number of concurrent slots of each group. */
   readonly most = new Map<string, number>();
-  /** The highest number of machines of each group that were down for a planned reboot at once. */
+  /** The most machines in each group that were down for a planned reboot at the same time. */
   readonly mostDown = new Map<string, number>();
   /** How often each situation occurred in which a check matters. */
   readonly reached = new Map<string, number>();
@@ -95,7 +98,10 @@ export class FleetMonitor<Machine extends ObservedMachine = ObservedMachine> {
     return [...this.#held.keys()];
   }
 
-  /** Watches all members: one of them delivers each revision at once, even if others are down or partitioned. */
+  /**
+   * Watches all members, so that one delivers each revision immediately even if others are down or
+   * partitioned.
+   */
   start(): void {
     for (const { address } of this.#cluster.members) {
       this.#follow(address).catch((error: unknown) => {
@@ -159,7 +165,7 @@ export class FleetMonitor<Machine extends ObservedMachine = ObservedMachine> {
         key: kv.key,
         value: type === 'put' ? new TextDecoder().decode(kv.valueBytes) : undefined,
       }));
-      // The rows say whose order changed the records.
+      // The rows say whose request changed the records.
       for (const { key, value } of changes) {
         if (key.startsWith(history)) this.#readRow(recordIn(value));
       }

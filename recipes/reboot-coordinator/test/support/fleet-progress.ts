@@ -2,7 +2,7 @@ import { type HostRecord, withCoordinator } from '@lockstep/reboot-coordinator';
 import type { Machine, TestFleet } from './fleet.ts';
 import { textsOf } from './status-reader.ts';
 
-/** A host whose agent has been connected, with green checks, for this long is known to be up. */
+/** A host whose agent has been connected, with passing checks, for this long is known to be up. */
 const steadyMs = 90_000;
 /** A host that nothing keeps from its reboot must get a slot within this time. */
 const patienceMs = 300_000;
@@ -10,9 +10,9 @@ const patienceMs = 300_000;
 const clockErrorMs = 30_000;
 
 /**
- * Checks that a fleet whose hosts coordinate goes on although the clocks of some hosts are wrong: while the agent of another
- * host has a right clock, a host with free slots and an open window gets a slot within a few minutes, or the status
- * names a host with a wrong clock.
+ * Checks that a self-coordinating fleet makes progress even if some hosts' clocks are wrong. As
+ * long as another host's agent has a correct clock, a host with free slots and an open window gets
+ * a slot within a few minutes, or the status names a host with a wrong clock.
  */
 export class ProgressMonitor {
   readonly #fleet: TestFleet;
@@ -69,7 +69,10 @@ export class ProgressMonitor {
     return Math.abs(aheadMs) < clockErrorMs ? 0 : aheadMs;
   }
 
-  /** Returns whether the host waits for a slot, and neither an order, a window, a limit nor another host is in its way. */
+  /**
+   * Returns whether the host is waiting for a slot, with no pause, window, limit or other host in
+   * its way.
+   */
   #isReady(host: HostRecord): boolean {
     const { recorded, wallMs } = this.#fleet.monitor;
     if (host.state !== 'waiting' || !this.#isUp(host)) return false;

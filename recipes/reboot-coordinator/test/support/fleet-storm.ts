@@ -43,12 +43,12 @@ const rounds = 75;
 const always = 'daily 00:00-24:00';
 
 /**
- * Runs a fleet through random faults and operations: killed agents, coordinators and members, partitions, wrong
- * clocks, cloned machines, lost state directories, undeclared groups, refused reboots, reboot loops, rollbacks, red
- * checks, hosts that leave and return, policy changes and typing errors. The monitors check every revision. Afterwards
- * all faults end, an operator runs the commands that the status names and corrects the clocks that it names, and every
- * host must reach the last version.
- * @param versions of agents and coordinators, assigned in turn.
+ * Runs a fleet through random faults and operations: killed agents, coordinators and members,
+ * partitions, wrong clocks, cloned machines, lost state directories, undeclared groups, refused
+ * reboots, reboot loops, rollbacks, failing checks, hosts that leave and return, policy changes and
+ * typos. The monitors check every revision. Afterward all faults end, an operator runs the commands
+ * and fixes the clocks that the status names, and every host must reach the last version.
+ * @param versions of agents and coordinators, assigned round-robin.
  * @throws if a rule is violated or the fleet does not settle.
  */
 export async function storm(
@@ -260,7 +260,7 @@ class Storm {
     }
   }
 
-  /** @param verbs of the commands to run. */
+  /** Runs the commands that the status suggests, optionally only those listed. */
   async #followStatus(verbs?: readonly string[]): Promise<void> {
     const fleet = this.#fleet;
     const status = await fleet.status();

@@ -184,7 +184,7 @@ export class Machine implements Host, ObservedMachine {
     if (own !== undefined) kill(own, over);
   }
 
-  /** Stops the agent in order, like SIGTERM. */
+  /** Stops the agent gracefully, like SIGTERM. */
   stopAgent(): void {
     this.#isStopping = true;
     this.#process?.over.abort();
@@ -216,7 +216,7 @@ export class Machine implements Host, ObservedMachine {
     });
   }
 
-  /** Shuts the machine down in order, so that the agent can say that it leaves. */
+  /** Shuts the machine down gracefully, so that the agent can report that it is leaving. */
   shutDown(downMs: number): void {
     const process = this.#process;
     this.stopAgent();
@@ -226,14 +226,14 @@ export class Machine implements Host, ObservedMachine {
     });
   }
 
-  /** Switches the machine off for good. */
+  /** Powers the machine off permanently. */
   remove(): void {
     this.#isGone = true;
     this.isUp = false;
     this.killAgent();
   }
 
-  /** Turns the checks red, or green again without a reason. */
+  /** Makes the checks fail with this reason, or pass again if it is undefined. */
   turnRed(why: string | undefined): void {
     if (why === this.#red) return;
     this.#red = why;

@@ -13,20 +13,23 @@ import {
 export interface SharedLimit {
   readonly scope: 'group' | 'zone' | 'fleet';
   readonly hosts: readonly HostRecord[];
-  /** The number of hosts that may be down at once. */
+  /** The number of hosts that may be down concurrently. */
   readonly downMax: number;
-  /** Set after an order of the last minutes that permits more hosts, but not at once. */
+  /** Set after a recent policy change that permits more hosts, but only after a delay. */
   readonly slowed?: Slowed | undefined;
 }
 
-/** If more hosts than `downMax` are down, one of them at most may have got its slot since the order. */
+/**
+ * If more than `downMax` hosts are down, at most one may have been granted its slot since the
+ * change.
+ */
 export interface Slowed {
   readonly downMax: number;
-  /** The slots that were held at the time of the order. */
+  /** The slots that were held at the time of the change. */
   readonly held: ReadonlySet<string>;
 }
 
-/** The part of a policy that says how many hosts may be down at once. */
+/** The part of a policy that says how many hosts may be down concurrently. */
 interface Allowance {
   readonly limit?: Limit | undefined;
   readonly writeOff?: number | undefined;
@@ -38,13 +41,13 @@ interface AllowanceChange {
   readonly before: Allowance;
   readonly after: Allowance;
   readonly atMs: number;
-  /** The hosts at the time of the order. */
+  /** The hosts at the time of the change. */
   readonly hosts: readonly HostRecord[];
 }
 
 /**
- * For so long, an order that lets more than one more host go down lets only one more go, because it may be a typing error.
- * A coordinator may know of the order some seconds before the monitor.
+ * For this long, a change that lets several more hosts go down lets only one more go, because it
+ * may be a typo. A coordinator may see the change a few seconds before the monitor does.
  */
 const slowedMs = 5 * 60_000 - 5_000;
 
@@ -56,7 +59,7 @@ export class RecordedFleet {
   readonly hosts = new Map<string, HostRecord>();
   readonly #groups = new Map<string, GroupPolicy>();
   #policy: FleetPolicy = {};
-  /** Orders to reboot now. */
+  /** Requests to reboot now. */
   readonly #orders = new Map<string, Order>();
   readonly #failures = new Map<string, FailureRecord>();
   /** The keys of pauses and open breakers. */
@@ -87,7 +90,7 @@ export class RecordedFleet {
       this.#stops.add(key);
   }
 
-  /** Returns the hosts that an order considers: it reads them a moment before it is written. */
+  /** Returns the hosts that a change considers, which are read just before it is written. */
   #hostsBefore(atMs: number): HostRecord[] {
     const isKnown = ({ id }: HostRecord): boolean =>
       atMs - (this.#registeredAtMs.get(id) ?? 0) > readMs;
@@ -135,7 +138,7 @@ export class RecordedFleet {
       const hosts = change.hosts.filter(isIn);
       const before = downMaxOf(change.before, hosts.length);
       const after = downMaxOf(change.after, hosts.length);
-      // This order takes an earlier one back.
+      // This change reverts an earlier one.
       if (slowed !== undefined && after <= slowed.downMax + 1) slowed = undefined;
       // Of a single host, or if all could go before, no more go.
       if (after <= before + 1 || hosts.length <= Math.max(1, before)) continue;
@@ -152,7 +155,10 @@ export class RecordedFleet {
     return [this.#policy, this.#groups.get(group) ?? {}].every((one) => isOpen(one, wallMs));
   }
 
-  /** Returns whether a pause, a breaker, failures of others or its own last reboots keep a host from a reboot. */
+  /**
+   * Returns whether a pause, a halt, other hosts' failures or its own recent reboots keep a host
+   * from rebooting.
+   */
   isStopped({ id, group, request, loop }: HostRecord, wallMs: number): boolean {
     const { target, notBefore = 0 } = request ?? {};
     const failures = [...this.#failures.values()].filter(({ version }) => version === target);

@@ -6,7 +6,10 @@ const commandPattern =
   /lockstep reboot (groups set|fleet set|\w+)(?: --(group|host|os-version|all))?(?: (\w[\w.-]*))?( --yes)?/g;
 
 export interface Reader {
-  /** Whether a host cannot come back by itself, which is the condition of `release` and `decommission`. */
+  /**
+   * Whether a host cannot recover on its own, which is the precondition for `release` and
+   * `decommission`.
+   */
   readonly isLost: (host: string) => boolean;
   /** The commands to run; by default all. */
   readonly verbs?: readonly string[] | undefined;
@@ -34,7 +37,7 @@ export async function followStatus(
   );
   const run: string[] = [];
   for (const [command, [, verb = '', scope = 'host', name = '', yes]] of commands) {
-    // This only shortens the wait after an order that lets more hosts go down.
+    // This only shortens the delay after a change that lets more hosts go down.
     if (yes !== undefined) continue;
     if (verbs !== undefined && !verbs.includes(verb)) continue;
     const order = orderOf(operator, { verb, scope, name, isLost });

@@ -1,4 +1,4 @@
-/** A clock for one task, which each pause moves on at once. */
+/** A clock for a single task. Each pause advances it immediately. */
 export function virtualTime() {
   const time = {
     ms: 0,

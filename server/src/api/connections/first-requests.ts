@@ -2,8 +2,8 @@ import type { IncomingMessage, Server } from 'node:http';
 import type { Duplex } from 'node:stream';
 
 /**
- * Connections that have not sent their first request, each with a timeout. A stopping member closes these
- * connections at once, since no response is pending.
+ * Times out connections that have not sent their first request. On shutdown, the member closes them
+ * immediately, since no response is pending.
  */
 export class FirstRequests {
   readonly #waiting = new Map<Duplex, NodeJS.Timeout>();
@@ -14,7 +14,7 @@ export class FirstRequests {
     }
   }
 
-  /** Calls `late` if no complete request head arrives within `ms` milliseconds. */
+  /** Calls `onTimeout` if no complete request head arrives within `ms` milliseconds. */
   expect(socket: Duplex, ms: number, late: () => void): void {
     this.#waiting.set(socket, setTimeout(late, Math.max(0, ms)));
     socket.once('close', () => this.received(socket));

@@ -4,9 +4,9 @@ import type { Socket } from 'node:net';
 const upgradeRequested = Symbol('upgradeRequested');
 
 /**
- * A request of the HTTP/1.1 server. Node passes it to the `upgrade` event only if `upgrade` is true, and reads that
- * property after the headers. So an offer of another protocol, such as `Upgrade: h2c` of Java's client, is ignored,
- * as RFC 9110 (7.8) allows, and the request is served as usual.
+ * An HTTP/1.1 request. Node emits the `upgrade` event only if `upgrade` is true after the headers
+ * are parsed. This lets us ignore offers of other protocols, such as the Java client's `Upgrade:
+ * h2c`, as RFC 9110 (7.8) allows, and serve the request as usual.
  */
 export class HttpRequest extends IncomingMessage {
   [upgradeRequested] = false;
@@ -33,18 +33,18 @@ export function acceptAbsoluteTarget(request: IncomingMessage): void {
   request.url = path.startsWith('/') ? path : `/${path}`;
 }
 
-/** With so many waiting requests, a connection is not read. Requests that are already received are added. */
+/** Reading pauses once this many requests are queued. Requests already received are still added. */
 const waitingMax = 100;
 
 /**
- * Starts the pipelined requests of an HTTP/1.1 connection one after the other, so that a client that does not read its
- * responses causes no further work. Node would start all at once. It accepts only one connection in each turn of the
- * event loop, so that such long turns add up for new connections.
+ * Starts an HTTP/1.1 connection's pipelined requests one at a time, so that a client that does not
+ * read its responses causes no further work. Node would start them all together, and since it
+ * accepts only one connection per event loop iteration, such long iterations delay new connections.
  */
 export class PipelinedRequests {
   readonly #waiting = new WeakMap<Socket, number>();
 
-  /** Calls `start` when all earlier responses are sent; never if the connection closes before. */
+  /** Calls `start` once all earlier responses are sent, unless the connection closes first. */
   whenNext({ socket }: IncomingMessage, response: ServerResponse, start: () => void): void {
     // Node assigns the socket when the earlier responses are sent.
     if (response.socket !== null) return start();

@@ -76,10 +76,13 @@ export interface ApiLimits {
   readonly requestMs: number;
   /** A client that reads none of its pending data for this long is disconnected. */
   readonly stallMs: number;
-  /** An HTTP/2 client that sends nothing for this long gets a ping, and after the same time again is disconnected. */
+  /**
+   * An HTTP/2 client that is idle for this long is pinged, and disconnected if it stays silent as
+   * long again.
+   */
   readonly quietMs: number;
   readonly stopMs: number;
-  /** Open connections per listen address; further connections are closed at once. */
+  /** Open connections per listen address; additional connections are closed immediately. */
   readonly connectionsMax: number;
   /** Concurrent TLS handshakes; each may take up to `firstRequestMs`. */
   readonly handshakesMax: number;
@@ -132,11 +135,14 @@ export interface ClientPort {
   close(): Promise<void>;
 }
 
-/** The limit for a stalled client while the unread bytes of all clients are used up, since others wait for them. */
+/**
+ * The stall timeout while the shared budget for unread bytes is exhausted and other clients are
+ * waiting.
+ */
 const hurriedStallMs = 5_000;
 /** The longest interval between checks for silent and stalled connections. */
 const sweepMsMax = 500;
-/** Interval of the request rates. */
+/** How often request rates are sampled. */
 const ratesMs = 5_000;
 
 export type PortTls = Pick<TlsFrontOptions, 'source' | 'refused'>;
@@ -583,7 +589,7 @@ class EarlyRequests {
     this.#removeListeners.push(() => server.off(ready, connected));
   }
 
-  /** Emits the held requests again, for the listeners of the APIs. */
+  /** Re-emits the buffered requests to the APIs' listeners. */
   release(): void {
     const waiting = this.#waiting;
     this.#forget();
@@ -607,7 +613,7 @@ interface Progress {
   since: number;
 }
 
-/** The open HTTP responses, to find those that no client reads. */
+/** Tracks open HTTP responses to detect clients that have stopped reading. */
 class StalledResponses {
   readonly #open = new Map<ServerResponse, Progress>();
 

@@ -3,7 +3,7 @@ import type { Server as Listener } from 'node:net';
 import { type Address, formatAddress, parseAddress } from '@lockstep/client/internal/base';
 import { forwardingTo, listenOnAll } from '../../io/listen-on-all.ts';
 
-/** @throws Error with an example. */
+/** @throws Error that shows an example of a valid address. */
 export function checkedAddress(text: string): Address {
   const address = parseAddress(text);
   if (address !== undefined) return address;
@@ -74,7 +74,7 @@ export async function bind(server: Listener, address: string, flag: string): Pro
   }
 }
 
-/** Returns true if no port of the host can be opened. */
+/** Returns true if the error concerns the host, so that no other port would work either. */
 export function isAboutHost({ code = '' }: NodeJS.ErrnoException): boolean {
   return ['ENOTFOUND', 'EAI_AGAIN', 'EADDRNOTAVAIL'].includes(code);
 }

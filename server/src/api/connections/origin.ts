@@ -67,7 +67,7 @@ export class OriginGuard {
     );
   }
 
-  /** Returns the members that accept a WebSocket from the page that a request loads. */
+  /** Returns the members that would accept a WebSocket from the requested page. */
   membersFor(request: IncomingMessage): readonly string[] {
     const hosts = withPorts(hostOf(request).toLowerCase(), portsOf(request));
     return hosts.some((host) => this.#isMember(host)) ? this.#memberAddresses() : [];
@@ -107,7 +107,7 @@ export class OriginGuard {
     );
   }
 
-  /** Whether no attacker's page can have this host. */
+  /** Whether this is a host from which an attacker cannot serve a page. */
   #isKnown(host: string, request: IncomingMessage): boolean {
     const name = nameOf(host);
     return isEncrypted(request) || isLocalName(name) || this.#names.has(name);

@@ -25,7 +25,7 @@ export interface TlsFrontOptions {
   /** Concurrent handshakes; each further connection evicts one. A handshake costs far more CPU time than a request. */
   readonly handshakesMax: number;
   readonly refused?: ((reason: string) => void) | undefined;
-  /** The protocols above TLS. Default: HTTP/2 and HTTP/1.1. */
+  /** The ALPN protocols. Default: HTTP/2 and HTTP/1.1. */
   readonly protocols?: readonly string[];
 }
 

@@ -42,8 +42,8 @@ function contentSecurityPolicy(sockets: readonly string[]): string {
 }
 
 /**
- * The validator of schemas compiles them to functions. It runs in a worker, which has this policy instead of the page's: it
- * can load nothing, and connect to nothing.
+ * The schema validator compiles schemas to functions, so it runs in a worker with its own policy,
+ * which lets it load nothing and connect to nothing.
  */
 const schemaWorker = {
   path: '/console-schema-worker.js',
@@ -60,16 +60,16 @@ function protection(sockets: readonly string[]): Record<string, string> {
   };
 }
 
-/** What a policy can name. It has no form for IPv6 addresses. */
+/** The addresses that a content security policy can express. It has no syntax for IPv6. */
 const hostAndPort = /^[a-z\d.-]+:\d+$/i;
 const acceptsGzip = /(?:^|,)\s*gzip\s*(?:;\s*q=(?!0(?:\.0*)?\s*(?:,|$))[\d.]+\s*)?(?:,|$)/i;
 
 const notBuilt = 'The console has not been built. Run "npm run build".\n';
 
 /**
- * Returns a handler for GET requests, which returns undefined if the path is not a file of the page. Its `members` are the
- * addresses at which the page may continue when this member is gone.
- * @param files undefined if the page is not built; `/` then explains how to build it.
+ * Returns a GET handler, which returns undefined if the path is not a console file. Its `members`
+ * are the addresses that the console may fail over to.
+ * @param files undefined if the console is not built; `/` then explains how to build it.
  */
 export function consolePage(
   files: readonly ConsoleFile[] | undefined,
@@ -96,7 +96,7 @@ export function consolePage(
       ...protection(sockets),
       ...(path === schemaWorker.path ? schemaWorker.headers : {}),
       etag: isGzip ? `W/${file.etag}` : file.etag,
-      // Browsers revalidate each time, so that an upgrade takes effect at once.
+      // Browsers revalidate each time, so that an upgrade takes effect immediately.
       'cache-control': 'no-cache',
       vary: 'accept-encoding',
     };

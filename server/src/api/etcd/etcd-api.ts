@@ -23,7 +23,7 @@ export interface EtcdApiOptions {
   /** Time limit from the start of a connection to the first request or ping reply; milliseconds. */
   readonly firstRequestMs: number;
   readonly requestMs: number;
-  /** A client that reads none of its pending responses for this long is disconnected; milliseconds. */
+  /** Unread response bytes across all connections and APIs. */
   readonly unsent: UnreadBytes;
   readonly unfinished: ByteBudget;
   other(stream: Http2Stream, socket: Socket): void;
@@ -47,7 +47,7 @@ export class EtcdApi {
     const { silenceMs, firstRequestMs, requestMs } = options;
     const failure = (thrown: unknown): GrpcError =>
       thrown instanceof GrpcError ? thrown : grpcErrorOf(service.failure(thrown));
-    // Clients set `hasleader` to fail at once without a leader (etcd, clientv3.WithRequireLeader).
+    // Clients set `hasleader` to fail fast without a leader (etcd, clientv3.WithRequireLeader).
     const admit = (call: Call): void => {
       if (call.metadata('hasleader') !== 'true') return;
       const { leaderId, mayMissChanges } = service.status();

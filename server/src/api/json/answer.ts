@@ -25,7 +25,10 @@ export interface Answer<Reply, Result> {
   readonly result: (reply: Reply, values?: ByteString[]) => Result;
 }
 
-/** Builds the result when the connection has room for the response, so that a waiting response takes little memory. */
+/**
+ * Builds the result only once the connection can send it, so that a waiting response takes little
+ * memory.
+ */
 export function buildWhenRoom<Reply, Result>(
   replied: Promise<Reply>,
   context: CallContext,
@@ -45,7 +48,10 @@ type ResultOf<Type extends OperationType> = Omit<
   'revision'
 > & { readonly header: Header };
 
-/** Builds the result of an operation on keys. A request that may have written cannot be refused: a too large result lacks the pairs. */
+/**
+ * Builds the result of a key operation. A request that may have written cannot be refused, so an
+ * oversized result omits its key-value pairs.
+ */
 export function answerTo<Type extends OperationType>(
   service: Pick<Service, 'header'>,
   type: Type,
@@ -62,7 +68,7 @@ export function answerTo<Type extends OperationType>(
       return Math.min(bytes, limits.answerBytesMax);
     },
     result: (reply, values) => {
-      // A read was refused before, and a put has at most one pair.
+      // An oversized read was already refused, and a put returns at most one pair.
       const kvs = isWrite && type !== 'put' ? pairsIn(reply) : [];
       const isWhole = !isTooLarge(kvs, answerBytes(kvs));
       return withReply(

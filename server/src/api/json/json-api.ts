@@ -66,7 +66,7 @@ export class JsonApi {
       clusterId,
       memberId,
       revision,
-      // Clients and gateways before 1.5 know no other reason to leave a member.
+      // Clients and gateways before 1.5 recognize no other reason to fail over.
       hasLeader: leaderId !== undefined && status.unhealthy === undefined,
       unhealthy: status.unhealthy,
       historyId: history?.id || undefined,

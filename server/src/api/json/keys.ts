@@ -85,7 +85,7 @@ export function wirePair(kv: KeyValue): WireKeyValue {
   return pairWith(kv, wireFromBytes(kv.value));
 }
 
-/** A smaller value takes less time as JSON. */
+/** Smaller values are faster to send as JSON. */
 const separateBytesMin = 1024;
 
 /** @param values if given, receives the large values, and their pairs have the length of the value instead [W-15]. */
@@ -93,7 +93,7 @@ export function wirePairs(kvs: readonly KeyValue[], values?: ByteString[]): Wire
   return kvs.map((kv) => {
     if (values === undefined || kv.value.length < separateBytesMin) return wirePair(kv);
     values.push(kv.value);
-    // The transport of the client puts the value back, so that all other code sees this type.
+    // The client's transport restores the value, so all other code sees this type.
     return pairWith(kv, kv.value.length as unknown as WireBytes);
   });
 }
@@ -101,7 +101,8 @@ export function wirePairs(kvs: readonly KeyValue[], values?: ByteString[]): Wire
 function pairWith(kv: KeyValue, value: WireBytes): WireKeyValue {
   const { createRevision, modRevision, version, lease, writtenAt, author } = kv;
   const key = wireFromBytes(kv.key);
-  // Adding a field to an object costs more than all others together, so the most frequent form has its own literal.
+  // Adding a field later costs more than building the rest of the object, so the most common shape
+  // has its own literal.
   if (lease === noLease && author === '' && writtenAt > 0) {
     return { key, value, createRevision, modRevision, version, writtenAt };
   }

@@ -1,6 +1,9 @@
-/** Results with long lists. They are built in many turns of the event loop, so that other requests run in between. */
+/**
+ * Results with long lists are built over many event loop iterations, so that other requests run in
+ * between.
+ */
 
-/** It takes about a millisecond to convert so many items. */
+/** Converting this many items takes about a millisecond. */
 const sliceItems = 2_000;
 
 async function inSlices<Item>(

@@ -1,4 +1,4 @@
-/** Converts params of the protocol to requests of the store. The service validates the requests. */
+/** Converts protocol params to store requests. The service validates the requests. */
 import {
   type DeleteRangeParams,
   emptyBytes,

@@ -20,7 +20,10 @@ import { requestRange } from './keys.ts';
 
 /** Sends the notifications of a connection's watches. Methods must not throw. */
 export interface WatchOutlet extends Pick<WatchSink, 'comparesHistory'> {
-  /** Returns false while the connection has no room for events. Call {@link ConnectionWatches.resume} afterwards. */
+  /**
+   * Returns false while the connection cannot accept events. Call {@link ConnectionWatches.resume}
+   * once it can.
+   */
   ready(): boolean;
   /** @param body the members `revision` and `events` of the notification, and `fragment` for a part of a revision. */
   events(watchIds: readonly number[], revision: number, body: string): void;
@@ -120,8 +123,8 @@ export class ConnectionWatches {
   }
 
   /**
-   * Resolves when all events up to the header's revision are passed to the outlet. Rejects with TableError
-   * `server_stopped` if the watches are closed before that.
+   * Resolves when all events up to the header's revision have been passed to the sink. Rejects with
+   * TableError `server_stopped` if the watches are closed first.
    */
   whenSynced(): Promise<WatchProgressResult> {
     return this.#service.count(
@@ -137,7 +140,7 @@ export class ConnectionWatches {
     );
   }
 
-  /** Call when {@link WatchOutlet.ready} returns true again. */
+  /** Call when {@link NotificationSink.ready} returns true again. */
   resume(): void {
     this.#watches.resume();
   }

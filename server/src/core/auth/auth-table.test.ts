@@ -160,7 +160,7 @@ describe('roles', () => {
     rig.refuses(none, 'permission_not_given');
   });
 
-  test('roles change the rights of their users, but not an earlier view', () => {
+  test("role changes affect their users' permissions, but not an earlier view", () => {
     const rig = new Rig().do(role, user('ada'), grantRole('ada', 'ops'), permit('ops', 'a'));
     const { state } = rig.table;
     assert.ok(state.rights('ada').permits('read', range('a')));

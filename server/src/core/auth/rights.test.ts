@@ -17,7 +17,7 @@ const grant = (kind: PermissionKind, key: string, rangeEnd = ''): AuthPermission
 });
 const rightsOf = (...permissions: AuthPermission[]) => new Rights(permissions, false);
 
-test('rights for a single key do not include later keys', () => {
+test("permissions for a single key do not include later keys", () => {
   const rights = rightsOf(grant('read', 'a'));
   assert.ok(rights.permits('read', range('a')));
   assert.ok(!rights.permits('read', range('a', '\0')));
@@ -26,7 +26,7 @@ test('rights for a single key do not include later keys', () => {
   assert.ok(!rights.permits('write', range('a')));
 });
 
-test('rights for adjacent ranges cover their union', () => {
+test("permissions for adjacent ranges cover their union", () => {
   const rights = rightsOf(
     grant('readwrite', 'a', 'c'),
     grant('read', 'c'),
@@ -38,7 +38,7 @@ test('rights for adjacent ranges cover their union', () => {
   assert.ok(!rights.permits('read', range('a', 'f\0')));
 });
 
-test('rights for ranges with a gap of one key do not cover a range across the gap', () => {
+test("permissions for ranges with a one-key gap do not cover a range across the gap", () => {
   const rights = rightsOf(grant('read', 'a', 'c'), grant('read', 'c\0', '\0'));
   assert.ok(!rights.permits('read', range('a', 'd')));
   assert.ok(!rights.permits('read', range('c')));
@@ -49,19 +49,19 @@ test('a write permission does not permit reading', () => {
   assert.ok(!rightsOf(grant('write', 'a', 'z')).permits('read', range('b')));
 });
 
-test('root has all rights, and an unknown user none', () => {
+test("root has all permissions, and an unknown user has none", () => {
   assert.ok(new Rights([], true).permits('write', range('\0', '\0')));
   assert.ok(!noRights.permits('read', range('a')));
 });
 
-test('rights cannot be granted for an empty range', () => {
+test("permissions cannot be granted for an empty range", () => {
   assert.ok(isPermittable(range('a')) && isPermittable(range('\0', '\0')));
   for (const bad of [range(''), range('', 'b'), range('b', 'a'), range('a', 'a')]) {
     assert.ok(!isPermittable(bad), JSON.stringify(bad));
   }
 });
 
-test('merged rights match the permissions of every single key', () => {
+test("merged permissions match the individual permissions for every key", () => {
   // All keys of up to three letters from this alphabet. They include every boundary and its neighbours.
   const letters = ['\0', 'a', 'b'];
   const words = (length: number): string[] =>

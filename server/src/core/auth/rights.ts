@@ -28,7 +28,7 @@ export class Rights implements AuthRights {
     return span.end === undefined || (end !== undefined && end <= span.end);
   }
 
-  /** Looks at one key for each permission, because a lease may have a million keys. */
+  /** Checks only one key per permission, because a lease may have a million keys. */
   mayWriteAll(keyFrom: (start: string) => string | undefined): boolean {
     if (this.isRoot) return true;
     for (let key = keyFrom(''); key !== undefined; ) {

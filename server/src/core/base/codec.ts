@@ -2,7 +2,7 @@ import type { ByteString } from '@lockstep/client/protocol';
 import { assert } from './assert.ts';
 import { decodeLatin1, encodeLatin1 } from './latin1.ts';
 
-/** Names, ids and addresses are far shorter: a longer text is corrupt or malicious. */
+/** Names, IDs and addresses are far shorter, so a longer string is corrupt or malicious. */
 const textLengthMax = 65_536;
 const leaseIdPattern = /^-?\d{1,20}$/;
 
@@ -179,7 +179,7 @@ export class Reader {
 
   text(): string {
     const length = this.count();
-    // The most frequent text is the lease id 0.
+    // Fast path for the most common string, lease ID 0.
     if (length === 1 && (this.#bytes[this.#at] ?? 0) < 0x80) return String.fromCharCode(this.u8());
     if (length > textLengthMax) {
       throw new DecodeError(
@@ -190,7 +190,7 @@ export class Reader {
     let at = this.#at;
     while (at < end && (this.#bytes[at] ?? 0) < 0x80) at++;
     if (at === end) {
-      // ASCII. Adding up characters would keep the string in many parts.
+      // ASCII. Concatenating one character at a time would leave the string fragmented in memory.
       this.#at = end;
       return decodeLatin1(this.#bytes, end - length, end);
     }

@@ -6,7 +6,10 @@
  */
 const reversedPolynomial = 0x82f63b78;
 const tables = makeTables();
-/** Words are read almost twice as fast as bytes, but their DataView only pays for a longer input. */
+/**
+ * Reading words is almost twice as fast as reading bytes, but creating the DataView only pays off
+ * for longer inputs.
+ */
 const wordsFromBytes = 512;
 
 function makeTables(): Int32Array {

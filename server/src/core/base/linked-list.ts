@@ -1,4 +1,4 @@
-/** The place of an item in a {@link LinkedList}. */
+/** An item's node in a {@link LinkedList}. */
 export interface Place<Item> {
   readonly item: Item;
   previous: Place<Item> | undefined;

@@ -1,10 +1,10 @@
 /**
- * Long work that may pause at each `yield`, so that the event loop can do something else in between. Steps take a few
+ * Long-running work that can pause at each `yield` to free the event loop. Each step takes a few
  * milliseconds at most.
  */
 export type Steps<Result> = Generator<undefined, Result, undefined>;
 
-/** Does the remaining steps at once. */
+/** Runs the remaining steps without pausing. */
 export function finish<Result>(steps: Steps<Result>): Result {
   for (;;) {
     const step = steps.next();

@@ -30,13 +30,13 @@ export const promotionsSince = 2;
 /** Introduced auth: its table in the state, and the auth info of commands. */
 export const authVersion = 2;
 
-/** Introduced a share of the stored replies for each user. */
+/** Introduced per-user shares of the stored replies. */
 export const clientSharesSince = 4;
 
-/** Introduced a share of the leases for each user, who is part of the lease. */
+/** Introduced per-user lease limits. Each lease records its user. */
 export const leaseUserSince = 4;
 
-/** Introduced the identity of a history. */
+/** Introduced history IDs. */
 export const historyVersion = 4;
 
 /** Introduced linearizable reads that do not wait for a long command in progress. */
@@ -48,19 +48,19 @@ export const writeOriginSince = 5;
 /** Introduced the archive of compacted versions. */
 export const archiveSince = 5;
 
-/** Introduced the refusal of writes whose schema is not checked. */
+/** Introduced the rejection of writes that were not validated against their schema. */
 export const schemasSince = 5;
 
-/** Introduced the list of the latest terms, and times that never go back. */
+/** Introduced the list of recent terms, and monotonic write timestamps. */
 export const epochsSince = 6;
 
 /** Introduced the commands that erase earlier values. */
 export const erasureSince = 6;
 
-/** Introduced chunks of snapshots of up to 16 MiB. */
+/** Introduced snapshot chunks of up to 16 MiB. */
 export const largeValuesSince = 6;
 
-/** Introduced that the history is archived, and not discarded, when the revision is advanced. */
+/** From this version, advancing the revision archives the history instead of discarding it. */
 export const advanceArchivesSince = 7;
 
 export const thisBuild: Build = {

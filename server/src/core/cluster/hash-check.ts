@@ -56,7 +56,7 @@ export class HashCheck {
     return hashes.size === 1 && members.every((memberId) => this.#reports.has(memberId));
   }
 
-  /** Returns whether a majority has another hash than the member; undefined while that is open. */
+  /** Returns whether the member's hash differs from the majority's; undefined while undecided. */
   isOutvoted(memberId: MemberId, memberCount: number): boolean | undefined {
     const own = this.#reports.get(memberId);
     const hashes = [...this.#reports.values()].map(({ hash }) => hash);

@@ -49,7 +49,7 @@ const checkpointMessage: Message<LeaseCheckpoint> = new Message({
   remaining: count(),
 });
 
-/** The commands whose fields are in the log in this order. */
+/** Commands whose fields are written to the log in the order declared here. */
 const described = {
   put: command(1, putMessage),
   deleteRange: command(2, deleteRangeMessage),
@@ -92,9 +92,9 @@ const described = {
    * and skip events, instead of getting `compacted`.
    */
   advance: command(18, new Message({ revision: count() }), 3),
-  /** Gives the history of the store its id, which is derived from the origin of the proposal. */
+  /** Assigns the store's history ID, which is derived from the proposal's origin. */
   beginHistory: command(19, nothing, 4),
-  /** A part of an automatic compaction, which keeps the replaced versions in the archive. */
+  /** One step of an automatic compaction, which moves superseded versions to the archive. */
   archive: command(20, archiveRequestMessage, 5),
   /** Drops the archived versions that were replaced before a time, in seconds. */
   expireArchive: command(21, new Message({ time: count() }), 6),
@@ -108,7 +108,7 @@ type DescribedCommand = {
   >;
 }[keyof typeof described];
 
-/** Their form in the log is in `command-codec.ts`. */
+/** Commands with a handwritten encoding in `command-codec.ts`. */
 type OtherCommand =
   | ({ readonly type: 'txn' } & TxnRequest)
   | ({ readonly type: 'raiseAlarm' } & Alarm)
@@ -131,7 +131,9 @@ export interface Envelope {
   readonly authInfo: AuthInfo | undefined;
   /** When the command was proposed, in seconds since 1970; 0 below cluster version 5. */
   readonly proposedAt: number;
-  /** The revision of the keys with which the service has checked their schemas; 0 if it has not. */
+  /**
+   * The revision at which the service validated the keys against their schemas; 0 if it did not.
+   */
   readonly checkedRevision: number;
   readonly command: Command;
 }

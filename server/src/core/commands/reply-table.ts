@@ -65,7 +65,10 @@ export class ReplyTable<Reply> {
   readonly #repliesMax: number;
   readonly #replyBytesMax: number;
   readonly #bytesMax: number;
-  /** Unordered: to keep the order, each mutation would have to delete a key, which makes V8 keep the replies in memory. */
+  /**
+   * Unordered: maintaining LRU order would mean deleting a key on every mutation, which makes V8
+   * retain the replies in memory.
+   */
   readonly #clients = new Map<string, ClientRecord<Reply>>();
   #bytes = 0;
 
@@ -118,7 +121,7 @@ export class ReplyTable<Reply> {
     return found;
   }
 
-  /** Of several such users, returns the one whose client was idle longest. */
+  /** Ties go to the user whose client has been idle longest. */
   #userWithMostClients(): string | undefined {
     const counts = new Map<string, number>();
     for (const { user } of this.#clients.values()) counts.set(user, (counts.get(user) ?? 0) + 1);

@@ -38,14 +38,17 @@ export type Reply =
 
 const pairOverheadBytes = 32;
 
-/** Returns the estimated size of a recorded reply. Must be the same in all builds of a cluster, because old replies are dropped by it. */
+/**
+ * Estimates the size of a recorded reply. All builds in a cluster must agree on it, because it
+ * determines which replies are dropped.
+ */
 export function replyBytes(reply: Reply): number {
   if (reply.type !== 'txn') return pairsBytes(pairsIn(reply));
   let bytes = pairOverheadBytes;
   for (const { type, reply: inner } of reply.results) {
     bytes += pairOverheadBytes;
     if (type === 'txn') bytes += replyBytes({ type, ...inner });
-    // A put without a previous pair counts less than an empty list.
+    // A put with no previous key-value pair counts as smaller than an empty list.
     else if (type !== 'put' || pairsIn(inner).length > 0) bytes += pairsBytes(pairsIn(inner));
   }
   return bytes;

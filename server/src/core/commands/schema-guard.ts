@@ -14,9 +14,9 @@ import {
 import type { Command, Envelope } from './command.ts';
 
 /**
- * Refuses a write below a schema unless the service has checked it against the present keys. The validator itself does not
- * run in the state machine: its result could differ between builds, and a slow pattern would block every member at each
- * replay of the log.
+ * Rejects a write under a prefix with a schema unless the service has validated it against the
+ * current keys. The validator does not run in the state machine: its result could differ between
+ * builds, and a slow pattern would block every member on every log replay.
  */
 export class SchemaGuard {
   readonly #store: MvccStore;
@@ -64,7 +64,7 @@ export class SchemaGuard {
   }
 }
 
-/** Runs for each write, so it allocates nothing. */
+/** Runs on every write, so it avoids allocations. */
 function putsSchema(write: Command): boolean {
   if (write.type === 'put') return write.key.startsWith(schemaKeyStart);
   return (

@@ -26,9 +26,9 @@ interface CountedLease {
   since: number;
   /** The tick of the next check, at or before the deadline; 0 if the lease is due. */
   wake: number;
-  /** In the list of the leases that are due, or of those with the same next check. */
+  /** Its node in the list of due leases, or in the list for its next check. */
   place: Place<CountedLease> | undefined;
-  /** In the list of the leases that are overdue for a checkpoint. */
+  /** Its node in the list of leases that are overdue for a checkpoint. */
   overdue: Place<CountedLease> | undefined;
 }
 

@@ -11,7 +11,7 @@ type Records = InstanceType<typeof BTree<LeaseId, LeaseRecord>>;
 type SortedKeys = InstanceType<typeof BTree<ByteString, undefined>>;
 type Keys = InstanceType<typeof BTree<LeaseId, ByteString | SortedKeys>>;
 
-/** Measured on Node 20 with 300,000 leases, including the count of their time. */
+/** Measured on Node 20 with 300,000 leases, including their countdown state. */
 const leaseBytes = 340;
 const idsPerStep = 4_096;
 

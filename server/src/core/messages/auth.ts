@@ -39,7 +39,10 @@ export const roleMessage = new Message({
 const user = { name: text() };
 const role = { role: text() };
 
-/** The changes in the log. Their order is part of the format: only append. Passwords are hashed. */
+/**
+ * Auth changes as stored in the log, with hashed passwords. Their order is part of the format, so
+ * only append.
+ */
 export const authChanges = {
   /** `secret` signs tokens from now on. The proposer generates it, because the core has no randomness. */
   authEnable: new Message({ secret: text() }),

@@ -1,4 +1,7 @@
-/** The form of requests, replies and keys in the log and in snapshots. Older members read it, so it must stay the same. */
+/**
+ * The encoding of requests, replies and keys in the log and in snapshots. It must not change,
+ * because older members read it.
+ */
 import { DecodeError, type Reader, type Writer } from '../base/codec.ts';
 import type { Message } from './message.ts';
 import {
@@ -20,7 +23,7 @@ const operators = ['=', '!=', '<', '>'] as const;
  */
 const depthMax = 256;
 
-/** Returns the cluster version that introduced the latest of the request's fields. */
+/** Returns the lowest cluster version that supports all the fields the request uses. */
 export function versionOf({ type, request }: TxnOperation): number {
   if (type === 'txn') {
     return Math.max(1, ...[...request.success, ...request.failure].map(versionOf));
@@ -69,7 +72,7 @@ export function writeMessage<Value extends object>(
       case 'messages': {
         const write = (item: object): void =>
           writeMessage(writer, inner as Message<object>, item, version);
-        // A message that may be missing is a list of at most one.
+        // An optional message is encoded as a list of zero or one.
         if (kind === 'messages') writeList(writer, value as readonly object[], write);
         else if (empty === undefined) writeList(writer, value ? [value] : [], write);
         else write(value as object);
@@ -80,7 +83,7 @@ export function writeMessage<Value extends object>(
 }
 
 /**
- * @param empty what the message is without its fields.
+ * @param empty the message's default values.
  * @throws DecodeError for invalid or missing bytes.
  */
 export function readMessage<Value extends object>(
@@ -213,7 +216,7 @@ export function readList<Item>(reader: Reader, read: () => Item): Item[] {
   return items;
 }
 
-/** Reads the position of a word in its list. */
+/** Reads an enum value, encoded as its index in `words`. */
 export function readWord<Word>(reader: Reader, words: readonly Word[]): Word {
   const word = words[reader.u8()];
   if (word === undefined) throw new DecodeError('unknown value in a record');

@@ -1,8 +1,8 @@
 import type { ByteString, LeaseId } from '@lockstep/client/protocol';
 
 /**
- * The kinds of fields. In the log, a `flag` has a byte of its own, and the `bit`s of a message share one; in all other forms they
- * are the same.
+ * In the log, a `flag` takes its own byte, while all of a message's `bit`s share one. Other
+ * encodings treat them the same.
  */
 export type FieldKind =
   | 'bytes'
@@ -22,11 +22,11 @@ export interface Field<Value> {
   readonly number: number;
   /** The value of a field that is missing. */
   readonly empty: Value;
-  /** The words of a `choice`. Their order is that of etcd's enum, and of the log. */
+  /** The values of a `choice`, in the order used by etcd's enum and by the log. */
   readonly words: readonly string[];
   /** Describes the value of a `message`, or each of the `messages`. */
   readonly inner: Message<object> | undefined;
-  /** The cluster version from which the log and snapshots have the field. */
+  /** The cluster version that added the field to the log and snapshots. */
   readonly since: number;
 }
 
@@ -41,7 +41,7 @@ function field<Value>(kind: FieldKind, number: number, empty: Value): Field<Valu
 }
 
 export const bytes = (number = 0): Field<ByteString> => field('bytes', number, '' as ByteString);
-/** Names and ids. They have no protobuf form. */
+/** For names and IDs. Has no protobuf encoding. */
 export const text = (): Field<string> => field('text', 0, '');
 export const texts = (): Field<readonly string[]> => field('texts', 0, []);
 export const count = (number = 0): Field<number> => field('count', number, 0);
@@ -49,7 +49,7 @@ export const flag = (number = 0): Field<boolean> => field('flag', number, false)
 export const bit = (number: number): Field<boolean> => field('bit', number, false);
 export const lease = (number: number): Field<LeaseId> => field('lease', number, '0');
 
-/** The first word is the default. */
+/** The first value is the default. */
 export function choice<const Word extends string>(
   number: number,
   ...words: readonly [Word, ...Word[]]
@@ -90,24 +90,27 @@ export function since<Value>(version: number, added: Field<Value>): Field<Value>
   return { ...added, since: version };
 }
 
-/** The type of the messages that a table describes. */
+/** The value type that a {@link Message} describes. */
 export type Of<Described> = Described extends Message<infer Value> ? Readonly<Value> : never;
 
 /**
- * The one description of a message. Its type, its form in the log (`log-form.ts`), its protobuf form (`proto-form.ts`) and its JSON
- * follow from its fields.
+ * The single definition of a message. Its type and its log (`log-codec.ts`), protobuf and JSON
+ * encodings are all derived from its fields.
  */
 export class Message<Value extends object> {
   readonly shape: Fields<Value>;
-  /** In the order of the log: the bits are last. */
+  /** In log order, with the bits last. */
   readonly fields: readonly NamedField[];
-  /** In the order of protobuf. */
+  /** Sorted by protobuf field number. */
   readonly byNumber: readonly NamedField[];
-  /** Each field at the index of its protobuf number. */
+  /** Indexed by protobuf field number. */
   readonly numbered: readonly (NamedField | undefined)[];
-  /** A message whose fields are all missing. A copy of it is several times faster than a new object with the same fields. */
+  /**
+   * A message with all default values. Copying it is several times faster than building a new
+   * object.
+   */
   readonly empty: Value;
-  /** The cluster version that knows all fields. */
+  /** The lowest cluster version that supports every field. */
   readonly version: number;
   readonly #fieldsAt: (readonly NamedField[])[] = [];
 
@@ -151,9 +154,9 @@ export class Message<Value extends object> {
   }
 
   /**
-   * Returns a message with the given fields, and the others empty.
-   * @param params parameters of the protocol, which have been checked. Those of the whole call are ignored.
-   * @param converted fields that have another form in parameters.
+   * Returns a message with the given fields and defaults for the rest.
+   * @param params validated protocol params. Call-level params are ignored.
+   * @param converted fields that are represented differently in the params.
    */
   of(params: { readonly [Name in keyof Value]?: unknown }, converted?: Partial<Value>): Value {
     const message = { ...this.empty } as Record<string, unknown>;
@@ -167,8 +170,8 @@ export class Message<Value extends object> {
 }
 
 /**
- * Returns a copy whose fields are part of the object, as in a literal. Fields that are added one by one take a quarter more
- * memory, which counts for millions of keys.
+ * Returns a copy whose fields V8 stores inline, as for an object literal. Fields added one by one
+ * take 25% more memory, which matters with millions of keys.
  */
 export function asLiteral(message: Readonly<Record<string, unknown>>): Record<string, unknown> {
   const copy = JSON.parse(JSON.stringify(message, (_, value) => value ?? null));

@@ -1,4 +1,4 @@
-/** Keys with their values, the requests for keys, and their replies. */
+/** Key-value pairs, and the requests and replies that operate on them. */
 import type { ByteString, CompareOperator, LeaseId } from '@lockstep/client/protocol';
 import {
   bit,
@@ -25,8 +25,8 @@ export const keyValueMessage = new Message({
   version: count(4),
   lease: lease(6),
   /**
-   * When the version was written, in seconds since 1970, by the clock of the member that proposed the write; 0 if unknown.
-   * Such a number takes 8 bytes of memory, a number of milliseconds 24.
+   * When the version was written, in Unix seconds by the proposing member's clock; 0 if unknown.
+   * Seconds take 8 bytes of memory, whereas milliseconds would take 24.
    */
   writtenAt: since(5, count()),
   /** The user who wrote the version; empty while auth is disabled, and for expired leases. */
@@ -92,7 +92,6 @@ export const eventMessage = new Message({
   prevKv: optional<KeyValue>(3, keyValueMessage),
 });
 
-/** A request for a watch. */
 export const watchMessage = new Message({
   /** At least one range. An event in several ranges is delivered once. */
   ranges: list<KeyRange>(0, new Message(range)),
@@ -161,7 +160,10 @@ export interface TxnRequest {
   readonly compares: readonly Compare[];
   readonly success: readonly TxnOperation[];
   readonly failure: readonly TxnOperation[];
-  /** Selects the limits that the service checks. The log does not have it, so members of every version apply such an entry. */
+  /**
+   * Selects the limits that the service enforces. Not written to the log, so members of any version
+   * can apply the entry.
+   */
   readonly isLarge?: true | undefined;
 }
 

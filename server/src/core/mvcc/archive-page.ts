@@ -9,9 +9,9 @@ import { keyBytes } from './key-value.ts';
 
 export const pageMessage = new Message({
   key: bytes(),
-  /** The number of earlier pages of the key, with those that were dropped. */
+  /** The number of earlier pages for this key, including dropped ones. */
   index: count(),
-  /** Oldest first, each in the form of a snapshot without its key. */
+  /** Oldest first, each in the snapshot encoding but without its key. */
   versions: bytes(),
   count: count(),
   /** The revision and the time of the write that replaced or deleted the last value. */
@@ -20,7 +20,10 @@ export const pageMessage = new Message({
   endsDeleted: flag(),
 });
 
-/** Successive versions of one key. In a page, a version takes a fifth of the memory of its own object. */
+/**
+ * Consecutive versions of one key. A version packed into a page takes a fifth of the memory that it
+ * would as an object.
+ */
 export type Page = Of<typeof pageMessage>;
 
 /** A write, and the version that it replaced or deleted. */
@@ -32,7 +35,7 @@ export interface Replacement {
 const { key: _, ...versionFields } = keyValueMessage.shape;
 const versionMessage = new Message<Omit<KeyValue, 'key'>>(versionFields);
 
-/** The cluster version whose fields the versions in a page have. */
+/** The cluster version whose encoding pages use. */
 const pageVersion = 5;
 /** A page is copied for each addition until it has this length. */
 const fullLength = 1024;
@@ -45,7 +48,7 @@ const listOverheadBytes = 48;
 const writer = new Writer(2 * fullLength);
 const readBytes = new Uint8Array(2 * fullLength);
 
-/** Returns the pages of a key with the replaced versions, and the deletions, at their end. */
+/** Returns a key's pages with the replaced versions and deletions appended. */
 export function withReplaced(pages: readonly Page[], writes: readonly Replacement[]): Page[] {
   const last = pages.at(-1);
   const open = last !== undefined && last.versions.length < fullLength ? last : undefined;
@@ -103,7 +106,7 @@ export function replacedSince(
   };
 }
 
-/** Keeps only a deletion at the end. Without it, the key would seem not to have existed before. */
+/** Keeps only a trailing deletion. Without it, the key would appear never to have existed. */
 export function withoutValues(pages: readonly Page[]): Page[] {
   const last = pages.at(-1);
   if (last?.endsDeleted !== true) return [];

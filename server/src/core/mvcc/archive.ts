@@ -29,12 +29,15 @@ export const archiveRequestMessage = new Message({
 export const archiveMarksMessage = new Message({
   /** The events up to this revision are archived. */
   revision: count(),
-  /** Keys that existed before this revision, or before this time, may be missing. The time is 0 while writes have none. */
+  /**
+   * Keys that existed before this revision or time may be missing. The time is 0 until writes have
+   * timestamps.
+   */
   completeRevision: count(),
   completeTime: count(),
   /** A full archive drops the pages that end at or before this revision. */
   oldRevision: count(),
-  /** The same for keys that are deleted. */
+  /** The same cutoff, for deleted keys. */
   oldDeletedRevision: count(),
   /** The key after which the search for old pages continues. */
   searchedKey: bytes(),
@@ -52,12 +55,14 @@ export interface ArchiveContent {
 
 /** Each key keeps this many versions, unless they take more than its share. */
 const versionsKept = 1_000;
-/** These shares of the memory keep a counter or a queue from displacing the history of settings. */
+/**
+ * These memory limits keep a busy counter or queue from evicting the history of configuration keys.
+ */
 const shareOfOneKey = 1 / 16;
 const shareOfDeletedKeys = 1 / 4;
-/** Each search through a full archive drops the pages of this part of its revisions. */
+/** Each pass over a full archive evicts the pages for this fraction of its revisions. */
 const partDropped = 1 / 8;
-/** So a step of the search drops as many keys as a step of archiving can add. */
+/** Lets one eviction step drop as many keys as one archiving step can add. */
 const searchesPerStep = 1 / partDropped;
 /** Copying this many bytes takes about as long as archiving an event. */
 export const bytesPerStep = 1024;
@@ -66,11 +71,11 @@ const sliceKeys = 256;
 const allKeys: KeyRange = { key: '\0' as ByteString, rangeEnd: '\0' as ByteString };
 
 /**
- * Keeps the versions that automatic compaction takes from the store, so that people can find and restore earlier values.
- * Watches and reads of etcd's API do not use them.
+ * Keeps the versions that automatic compaction removes from the store, so that users can find and
+ * restore earlier values. Watches and etcd API reads do not use them.
  *
- * The history of a key starts with its first version without a lease, so locks and registrations leave nothing here. Only
- * commands of the log change the archive.
+ * A key's history starts at its first version without a lease, so locks and registrations leave
+ * nothing here. Only commands in the log change the archive.
  */
 export class Archive {
   #keys = newKeyTree<readonly Page[]>();
@@ -91,7 +96,7 @@ export class Archive {
     return this.#bytes > bytesMax || this.#deletedBytes > bytesMax * shareOfDeletedKeys;
   }
 
-  /** Does a part of the work of an automatic compaction. The last part compacts the store. */
+  /** Runs one part of an automatic compaction. The last part compacts the store. */
   *run(store: MvccStore, request: ArchiveRequest, pace: Pace): Steps<RevisionRefusal | undefined> {
     const { revision, bytesMax } = request;
     if (revision > store.revision) return 'future_revision';
@@ -145,7 +150,7 @@ export class Archive {
     found.clear();
   }
 
-  /** Continues the search for old pages. Each round through all keys counts more pages as old. */
+  /** Continues the scan for old pages. Each full pass over the keys advances the cutoff. */
   *#dropOld({ stepsMax, bytesMax }: ArchiveRequest, pace: Pace): Steps<void> {
     const marks = this.#marks;
     for (let left = stepsMax * searchesPerStep; left >= 0 && this.exceeds(bytesMax); left--) {
@@ -228,8 +233,8 @@ export class Archive {
   }
 
   /**
-   * Drops all versions, because the store was compacted without archiving them.
-   * @param now stands for the time of the compact revision, if that has no event.
+   * Drops all versions, because the store was compacted without archiving.
+   * @param now used as the time of the compact revision if that revision has no event.
    */
   clear({ compactRevision: revision, events }: MvccStore, now = 0): void {
     const position = events.positionOf(revision);
@@ -248,7 +253,9 @@ export class Archive {
     };
   }
 
-  /** Called with the time of each command. The first one tells since when writes have a time. */
+  /**
+   * Called with each command's timestamp. The first one marks when writes began to have timestamps.
+   */
   noteTime(time: number, store: MvccStore): void {
     if (this.#marks.completeTime > 0 || time === 0) return;
     this.#marks.completeTime = store.isUnwritten ? 1 : time;
@@ -316,6 +323,6 @@ function newestOf(pages: readonly Page[], bytesMax: number): Page[] {
     total += pageBytes(page);
     if (versions >= versionsKept || total + pageBytes(pages[from - 1] as Page) > bytesMax) break;
   }
-  // Also a whole list is copied, to free its spare capacity.
+  // Copy even if every page is kept, to free the array's spare capacity.
   return pages.slice(from);
 }

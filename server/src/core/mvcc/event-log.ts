@@ -69,7 +69,8 @@ export class EventLog {
       this.#chunks = this.#chunks.slice(whole);
       this.#droppedChunks += whole;
     }
-    // The rest of the chunk may be needed for long, and each event holds a value of up to a megabyte and more.
+    // The rest of the chunk may stay alive for a long time, and each event can hold a megabyte or
+    // more.
     const from = whole > 0 ? 0 : this.#first % chunkLength;
     this.#chunks[0]?.fill(undefined, from, first % chunkLength);
     this.#first = first;

@@ -25,7 +25,7 @@ export function countOf(versions: Versions): number {
   return Array.isArray(versions) ? versions.length : 1;
 }
 
-/** Adds a version, to the same array if it is long. Reads of earlier revisions ignore the new version. */
+/** Appends a version, in place if the array is long. Reads of earlier revisions ignore it. */
 export function withNewer(versions: Versions, next: KeyValue): Versions {
   if (!Array.isArray(versions)) return [versions, next];
   const { length } = versions;

@@ -1,4 +1,5 @@
-// Apart from key-index.ts, whose declarations name a type of `sorted-btree` that CommonJS programs cannot resolve.
+// Kept separate from key-index.ts, whose declarations use a `sorted-btree` type that CommonJS
+// programs cannot resolve.
 import type { ByteString } from '@lockstep/client/protocol';
 import type { KeyRange } from '../model.ts';
 import type { Versions } from './key-history.ts';

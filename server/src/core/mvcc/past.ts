@@ -1,4 +1,4 @@
-/** Reads the past of keys from the store and its archive. */
+/** Reads key history from the store and its archive. */
 import type { ByteString } from '@lockstep/client/protocol';
 import type { Steps } from '../base/steps.ts';
 import {
@@ -26,7 +26,7 @@ export interface Past {
   readonly archive: Archive;
 }
 
-/** Returns the changes of a range, the latest first, and those of one revision by key. */
+/** Returns the changes to a range, newest first and sorted by key within a revision. */
 export function* readChanges(past: Past, request: ChangesRequest, pace: Pace): Steps<ChangesReply> {
   const revision = Math.min(request.revision || Infinity, past.store.revision);
   const shown = (kv: KeyValue): KeyValue => (request.keysOnly ? withoutValue(kv) : kv);
@@ -75,7 +75,8 @@ export function* recall(past: Past, request: RecallRequest, pace: Pace): Steps<R
       }
       if (pace.visit()) yield;
     }
-    // A version without a time is older than all others, but may be newer than an early time.
+    // A version without a timestamp predates all timestamped ones, but may still be newer than the
+    // requested time.
     const isKnown =
       kv === undefined
         ? isComplete() && known.startsWithCreation(mayBeArchived)
@@ -114,7 +115,9 @@ class KnownKey {
     return archived.modRevision < first.modRevision ? archived : first;
   }
 
-  /** @param isArchived whether earlier versions would be in the archive, which takes none with a lease. */
+  /**
+   * @param isArchived whether earlier versions would be in the archive, which skips leased ones.
+   */
   startsWithCreation(isArchived: boolean): boolean {
     const { version, lease } = this.oldest();
     return (this.pages[0]?.index ?? 0) === 0 && version === 1 && (!isArchived || lease === noLease);
@@ -151,7 +154,7 @@ function* knownKeys(
     };
     let [inStore, inArchive] = [0, 0];
     const storeEnd = store.walk(range, after, 0, (versions, key) => {
-      // Compacted versions are gone, also before their memory is freed.
+      // Compacted versions count as gone even before their memory is freed.
       const left = compacted(versions, store.compactRevision, () => {}) ?? [];
       knownOf(key).stored = Array.isArray(left) ? left : [left];
       return ++inStore === sliceKeys;

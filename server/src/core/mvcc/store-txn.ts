@@ -115,7 +115,7 @@ export class StoreTxn {
         ? frozen(range, after, visit)
         : this.#store.walk(range, after, revision, visit);
       if (isStopped || after === undefined) return;
-      // After a write, a walk of the store would also pass every deleted key of the range.
+      // After a write, walking the live store would also visit every deleted key in the range.
       if (this.#mode === 'read') frozen ??= this.#store.freeze(revision);
       yield;
     }

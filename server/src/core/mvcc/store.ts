@@ -31,15 +31,16 @@ export function revisionRefusal(
 const noLeases: LeaseKeys = { has: () => false, attach: () => {}, detach: () => {} };
 
 /**
- * The multi-version key-value store: an ordered index with the versions of every key, and the log of all events.
- * Deterministic; independent of Raft.
+ * The multi-version key-value store: an ordered index of every key's versions, plus the log of all
+ * events. It is deterministic and independent of Raft.
  *
- * Compaction has two steps. {@link compact} is logical: requests for older revisions are refused at once, and hashes
- * and snapshots no longer include them. {@link sweep} frees the memory later, in slices. The cost depends on the
- * number of writes, not on the size of the store. Long reads delay the sweep with a pin.
+ * Compaction has two steps. {@link compact} is logical: requests for older revisions are rejected
+ * immediately, and hashes and snapshots no longer include them. {@link sweep} frees the memory
+ * later, in slices. The cost depends on the number of writes, not on the size of the store. Long
+ * reads delay the sweep with a pin.
  *
- * A log entry may be applied in steps, with reads in between. Its writes have later revisions, so they are not part of
- * what these reads return, and become visible together with {@link publish}.
+ * A log entry may be applied in steps, with reads in between. Its writes have later revisions, so
+ * those reads don't see them. {@link publish} makes them visible atomically.
  */
 export class MvccStore {
   readonly #index = new KeyIndex();
@@ -96,7 +97,10 @@ export class MvccStore {
     return this.#stateBytes;
   }
 
-  /** The versions of a key share its name in memory, but a snapshot repeats it this much. */
+  /**
+   * Extra bytes that a snapshot needs because it repeats the key for each version. In memory, the
+   * versions share it.
+   */
   get repeatedKeyBytes(): number {
     return this.#repeatedKeyBytes;
   }

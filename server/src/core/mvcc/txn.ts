@@ -28,8 +28,8 @@ export type RequestRefusal =
   | RevisionRefusal;
 
 /**
- * All conditions and ranges of a transaction with writes may read this many keys, which takes one to two seconds. Other
- * writes wait meanwhile.
+ * The most keys that a write transaction's conditions and ranges may read in total. That takes one
+ * to two seconds, during which other writes wait.
  */
 export const txnKeysReadMax = 10_000_000;
 
@@ -110,7 +110,7 @@ function rangeRefusal(
   return revisionRefusal(operation.request.revision, readable);
 }
 
-/** Returns the ranges of several keys in the path. */
+/** Returns the multi-key range requests along the path. */
 function rangesOf(request: TxnRequest, path: Path): RangeRequest[] {
   let child = 0;
   return branchOf(request, path).flatMap((operation) => {

@@ -86,7 +86,10 @@ export class Candidate implements Role {
     if (log.matches(committed.index, committed.term)) log.commitTo(committed.index);
   }
 
-  /** After disks were set back, a log can have a later term and still lack entries that the voter has committed. */
+  /**
+   * After a disk rollback, a log can have a later term yet lack entries that the voter has
+   * committed.
+   */
   #lacksCommit({ committed }: VoteReply): boolean {
     const { log } = this.#state;
     if (committed === undefined || committed.index < log.firstIndex) return false;

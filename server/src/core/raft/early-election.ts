@@ -4,8 +4,9 @@ import type { RaftState } from './state.ts';
 const roundsMax = 25;
 
 /**
- * Lets the followers of a leader that has ended or frozen campaign in turns, without a random wait. Each turn is only a
- * pre-vote, which members that still hear the leader ignore. A member whose log is behind loses it, and the next one has its turn.
+ * Lets the followers of a dead or frozen leader campaign one after another, without a random delay.
+ * Each attempt is only a pre-vote, which members that still hear from the leader ignore. A member
+ * whose log is behind loses, and the next one tries.
  */
 export class EarlyElection {
   readonly #state: RaftState;
@@ -29,7 +30,7 @@ export class EarlyElection {
     return leader !== '' || term !== this.#term || this.#stepsLeft <= 0;
   }
 
-  /** Returns true if it is the turn of this member. */
+  /** Returns true if this member should campaign now. */
   step(): boolean {
     this.#stepsLeft--;
     if (this.#untilTurn-- > 0) return false;
@@ -37,7 +38,7 @@ export class EarlyElection {
     return true;
   }
 
-  /** Leaves time to a member that got the pre-vote of this one. */
+  /** Delays this member's attempt after it has granted a pre-vote to another. */
   giveWay(): void {
     if (this.#untilTurn < 2 * this.#voters) this.#untilTurn += 2 * this.#voters;
   }

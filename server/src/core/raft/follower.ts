@@ -15,7 +15,7 @@ export class Follower implements Role {
   readonly #transitions: Transitions;
   #elapsed = 0;
   readonly #timeout: number;
-  /** True if the leader has another entry at a committed index. */
+  /** True if the leader has a different entry at a committed index. */
   #isDisputed = false;
 
   constructor(state: RaftState, transitions: Transitions) {
@@ -121,7 +121,7 @@ export class Follower implements Role {
     this.#confirm(from, last);
   }
 
-  /** Called when this log does not have an entry of the leader, the one at `at`. */
+  /** Called when this log lacks the leader's entry at position `at`. */
   #mismatch(leader: MemberId, at: LogPosition, refused: number): void {
     const { log } = this.#state;
     const { knownFrom, committed, lastIndex } = log;
@@ -150,8 +150,9 @@ export class Follower implements Role {
   }
 
   /**
-   * Called when the leader has another entry at a committed index. The leader has all committed entries (leader
-   * completeness, paper 5.4.3), unless other members have lost some that they had acknowledged.
+   * Called when the leader has a different entry at a committed index. The leader has all committed
+   * entries (leader completeness, paper 5.4.3), unless other members have lost entries that they
+   * acknowledged.
    */
   #contradicted(leader: MemberId, index: number): void {
     this.#state.conflict = { type: 'contradiction', leader, index };
@@ -188,7 +189,7 @@ export class Follower implements Role {
       return this.#confirm(message.from, index);
     }
     if (index <= state.log.committed) {
-      // A snapshot before `knownFrom` is outdated: the leader goes on with an append.
+      // A snapshot before `knownFrom` is outdated, so the leader continues with an append.
       if (index >= state.log.knownFrom) this.#contradicted(message.from, index);
       return;
     }
@@ -228,7 +229,7 @@ export class Follower implements Role {
   membershipChanged(): void {}
 }
 
-/** Leaves out the entries up to `knownFrom`, with which a log cannot be compared. */
+/** Skips the entries up to `knownFrom`, which cannot be compared with the log. */
 function comparable(
   request: AppendRequest,
   knownFrom: number,

@@ -264,8 +264,9 @@ export class Leader implements Role {
   }
 
   /**
-   * Returns an index that includes all commands whose results a member may have shown. Followers do not show the result
-   * of a long command before a read index includes it, see {@link Raft.applyingLong}.
+   * Returns an index that covers every command whose result a client may have seen. Followers
+   * withhold the result of a long command until a read index includes it; see
+   * {@link Raft.applyingLong}.
    */
   #nextReadIndex(): number {
     const { log, longIndex } = this.#state;
@@ -352,7 +353,8 @@ export class Leader implements Role {
     const prevIndex = progress.next - 1;
     const prevTerm = log.termAt(prevIndex);
     const isCompacted = progress.next < log.firstIndex;
-    // A snapshot replaces the log of the follower, so first find out whether the two logs agree, if that is known.
+    // A snapshot replaces the follower's log, so first check whether the two logs agree, if
+    // possible.
     if (prevTerm === undefined || (isCompacted && progress.match === prevIndex)) {
       return this.#sendSnapshot(progress);
     }

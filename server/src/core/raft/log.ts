@@ -1,7 +1,7 @@
 import { assert } from '../base/assert.ts';
 import { type Entry, entryBytes } from './types.ts';
 
-/** There is one term per election, so that this many are rarely reached. */
+/** There is one term per election, so this limit is rarely reached. */
 const compactedTermsMax = 1_000;
 
 /**

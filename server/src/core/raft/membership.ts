@@ -67,7 +67,7 @@ export function changeMembership(
   if (next.voters.length === 0) return { refused: 'a cluster needs at least one voter' };
   const moved = symmetricDifference(current.voters, next.voters);
   if (change.transition === 'auto' && moved <= 1 && change.changes.length === 1) {
-    // Without a joint configuration, a demoted voter becomes a learner at once.
+    // Without a joint configuration, a demoted voter becomes a learner immediately.
     return {
       ...next,
       learners: sorted([...next.learners, ...next.learnersNext]),

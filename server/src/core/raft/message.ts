@@ -116,7 +116,7 @@ export interface TransferRequest extends Envelope {
   readonly target: MemberId;
 }
 
-/** From the leader to the target of a transfer: start an election at once. */
+/** From the leader to the target of a transfer: start an election immediately. */
 export interface TimeoutNow extends Envelope {
   readonly type: 'timeoutNow';
 }

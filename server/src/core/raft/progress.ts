@@ -21,7 +21,10 @@ export class Progress {
   state: ProgressState = 'probe';
   /** The highest index that the follower has confirmed as durable, since it was last connected. */
   match = 0;
-  /** The highest index that the follower had confirmed before. Its disk may have been set back since. */
+  /**
+   * The highest index that the follower confirmed on an earlier connection. Its disk may have been
+   * rolled back since.
+   */
   confirmed = 0;
   /** The next index to send. Invariant: match < next. */
   next: number;

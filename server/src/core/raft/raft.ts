@@ -111,8 +111,9 @@ export class Raft {
   }
 
   /**
-   * @param termMin elections of this member have a higher term. If it grows with time, a leader that the others have forgotten
-   * has an older term than theirs, so that it stops, and not they. Safety does not depend on it.
+   * @param termMin this member campaigns only with terms above this. If it grows with time, a
+   * leader that the others have forgotten has an older term than theirs, so it is the one that
+   * stops. Safety does not depend on it.
    */
   tick(termMin = 0): void {
     this.#state.termMin = termMin;
@@ -132,8 +133,8 @@ export class Raft {
   }
 
   /**
-   * A hint that the leader has ended or frozen; safety does not depend on it. The host then calls {@link earlyStep} at
-   * once, and every few milliseconds.
+   * A hint that the leader has died or frozen; safety does not depend on it. The host then calls
+   * {@link earlyStep} immediately and every few milliseconds.
    */
   leaderGone(): void {
     if (this.#role.name !== 'follower' || !this.#state.options.preVote) return;
@@ -175,8 +176,9 @@ export class Raft {
   }
 
   /**
-   * The host applies the command at `index` in many steps; 0 when it is complete. Meanwhile, read indexes exclude the
-   * command, so no member may show its result before the leader has applied it.
+   * Reports that the host is applying the command at `index` in many steps; pass 0 when done. Read
+   * indexes exclude the command meanwhile, so no member may expose its result before the leader has
+   * applied it.
    */
   applyingLong(index: number): void {
     this.#state.longIndex = index;
@@ -261,7 +263,10 @@ export class Raft {
     this.#reply(request, true, request.term);
   }
 
-  /** If the turns of two members overlap, the one with the higher id withdraws, so that no vote is split. */
+  /**
+   * If two members campaign concurrently, the one with the higher ID withdraws to avoid a split
+   * vote.
+   */
   #giveWay(to: MemberId): void {
     if (this.#early === undefined) return;
     this.#early.giveWay();
@@ -354,8 +359,8 @@ export class Raft {
   }
 
   /**
-   * Returns the next write and holds back the messages that must wait for it. Without pending writes, these messages
-   * are sent at once.
+   * Returns the next write and holds back the messages that must wait for it. If no write is
+   * pending, they are sent immediately.
    */
   #takeWrite(): WriteBatch | undefined {
     const state = this.#state;

@@ -4,11 +4,11 @@ import type { Entry, HardState, MemberId, SnapshotMeta } from './types.ts';
 /**
  * The work for the host, returned by {@link Raft.take}. Durability rules:
  *
- * 1. `messagesBeforeWrite` may be sent at once, also while the write is in progress (thesis 10.2.1).
- * 2. `write`, if any, must become durable, in the order of the batches; then call `persisted(write.batch)`.
- * 3. Messages that must wait for a write are in `messagesBeforeWrite` of a later take, after `persisted`.
- * 4. `committed` is applied in order. It need not wait for the write of this take: an entry is only committed when a
- * quorum has it on disk.
+ * 1. `messagesBeforeWrite` may be sent immediately, even during the write (thesis 10.2.1).
+ * 2. `write`, if any, must become durable in batch order; then call `persisted(write.batch)`.
+ * 3. Messages that must wait for a write appear in a later `Ready`, after `persisted`.
+ * 4. `committed` is applied in order. It need not wait for `write`, because an entry is only
+ * committed once a quorum has it on disk.
  */
 export interface Ready {
   readonly messagesBeforeWrite: readonly Message[];

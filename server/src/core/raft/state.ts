@@ -21,8 +21,9 @@ export interface RaftOptions extends FlowLimits {
   readonly electionTicks: number;
   readonly heartbeatTicks: number;
   /**
-   * An election raises the term by a random step of at most this; 1 by default. Members whose disks were set back have forgotten
-   * terms. A new leader must not use one of these again, since its entries could not be told from those of the forgotten leader.
+   * An election raises the term by a random step up to this size (default 1). Members whose disks
+   * were rolled back have forgotten terms. A new leader must not reuse one, since its entries would
+   * be indistinguishable from the forgotten leader's.
    */
   readonly termStepMax?: number | undefined;
   /** Request pre-votes before raising the term, so that a returning member does not depose the leader (thesis 9.6). */
@@ -33,7 +34,7 @@ export interface RaftOptions extends FlowLimits {
    */
   readonly checkQuorum: boolean;
   readonly messageBytesMax: number;
-  /** Size limit for the committed entries of one take, which are applied together. */
+  /** Size limit for the committed entries in one `Ready`, which are applied together. */
   readonly commitBytesMax: number;
   /** Size limit for uncommitted proposals; further ones are refused with `too_many_requests`. */
   readonly uncommittedBytesMax: number;
@@ -46,11 +47,11 @@ export interface RaftRecovery {
   readonly entries: readonly Entry[];
 }
 
-/** Shows that a disk was set back to an earlier state, or has lost synced writes. */
+/** Evidence that a disk was rolled back or has lost synced writes. */
 export interface Conflict {
   /**
-   * `lostEntries`: this member has confirmed the entry at `index` to the leader, and does not have it any more.
-   * `contradiction`: this member has a committed entry at `index`, and the leader has another one.
+   * - `lostEntries`: this member acknowledged the entry at `index` but no longer has it.
+   * - `contradiction`: this member committed an entry at `index`, but the leader's differs.
    */
   readonly type: 'lostEntries' | 'contradiction';
   readonly leader: MemberId;
@@ -94,7 +95,7 @@ export class RaftState {
   snapshot: SnapshotMeta;
   /** Index of the long command that the host is applying, while other work continues; 0 if there is none. */
   longIndex = 0;
-  /** Index of the first entry that is in no write yet. */
+  /** Index of the first entry not yet included in a write batch. */
   writeFrom: number;
   installing: SnapshotMeta | undefined;
 

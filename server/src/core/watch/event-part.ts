@@ -1,7 +1,7 @@
 import type { KeyValue } from '../model.ts';
 import type { WatchSource } from './watch-spec.ts';
 
-/** Where a delivery continues: at a revision, after a number of its parts. */
+/** Where delivery resumes: a revision, and the number of its parts already delivered. */
 export interface WatchPosition {
   readonly revision: number;
   readonly part: number;
@@ -28,7 +28,7 @@ export class EventReader {
   #next: WatchPosition;
   #index: number;
 
-  /** @param partSize the most events of a part. */
+  /** @param partSize the maximum number of events per part. */
   constructor(log: WatchSource['events'], start: WatchPosition, partSize: number) {
     this.#log = log;
     this.#partSize = partSize;

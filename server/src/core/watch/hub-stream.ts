@@ -232,8 +232,8 @@ export class HubStream {
   }
 
   /**
-   * Returns false if the sink is not ready. The watches of the stream then continue at the position later, with the
-   * event log.
+   * Returns false if the sink is not ready. The stream's watches then catch up from `position`
+   * later, by reading the event log.
    */
   accepts(position: WatchPosition): boolean {
     if (this.sink.ready()) return true;

@@ -81,7 +81,7 @@ export class WatchGroups<Stream, Watch extends GroupMember<Stream>> {
   /** Groups that watch a single key. An array is only created for the second group of a key. */
   readonly #byKey = new Map<string, WatchGroup<Stream, Watch> | WatchGroup<Stream, Watch>[]>();
   readonly #ranges = new IntervalIndex<WatchGroup<Stream, Watch>>();
-  /** The other groups, by {@link nameOf} their spec. */
+  /** All other groups, keyed by {@link specKeyOf}. */
   readonly #bySpec = new Map<string, WatchGroup<Stream, Watch>>();
 
   add(spec: WatchSpec, watch: Watch): WatchGroup<Stream, Watch> {
@@ -163,7 +163,7 @@ function soleKey({ ranges }: WatchSpec): string | undefined {
   return ranges.length === 1 && first?.rangeEnd === '' ? first.key : undefined;
 }
 
-/** Equivalent specs have the same name. */
+/** Equivalent specs have the same key. */
 function nameOf(spec: WatchSpec): string {
   const ranges = spec.ranges.map(
     ({ key, rangeEnd }) => `${key.length},${rangeEnd.length},${key}${rangeEnd}`,

@@ -20,12 +20,13 @@ interface Delivery {
 }
 
 /**
- * Delivers events to watches. Every watch is a cursor into the store's event log and has no queue. Watches that are
- * up to date (live) receive new events at once, or in slices after a command with many events; the others read the event
- * log on their own.
+ * Delivers events to watches. Every watch is a cursor into the store's event log and has no queue.
+ * Up-to-date (live) watches receive new events immediately, or in slices after a command with many
+ * events; the others catch up from the event log.
  *
- * A watch whose next revision is compacted is cancelled with the reason `compacted`. The revisions of a watch only
- * increase, and no matching event is skipped (etcd: ordered, unique, reliable, atomic).
+ * A watch whose next revision is compacted is canceled with the reason `compacted`. A watch's
+ * revisions only increase, and no matching event is skipped (etcd: ordered, unique, reliable,
+ * atomic).
  */
 export class WatchHub {
   #source: WatchSource;
@@ -44,7 +45,7 @@ export class WatchHub {
   readonly #host: StreamHost;
   /** Where live watches continue, while the hub delivers many events in slices. */
   #late: WatchPosition | undefined;
-  /** Live watches that have received a part of the revision in `#late`. */
+  /** Live watches that have received part of the revision at `#backlogAt`. */
   readonly #partial = new Set<Watch>();
   #watches = 0;
   #round = 1;
@@ -238,8 +239,8 @@ export class WatchHub {
   }
 
   /**
-   * Sends progress notifications for all watches that requested them, also those that had an event, so that none
-   * resumes at a compacted revision later.
+   * Sends progress notifications to all watches that requested them, even those with a recent
+   * event, so that none later resumes at a compacted revision.
    */
   compacted(): void {
     this.#round++;

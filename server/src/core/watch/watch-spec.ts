@@ -1,4 +1,4 @@
-/** The options of a watch: which events it sees, and how. */
+/** Watch options: which events a watch receives, and what they contain. */
 import {
   isTombstone,
   type KeyValue,
@@ -7,12 +7,12 @@ import {
   withoutValue,
 } from '../model.ts';
 
-/** Watches with the same name show an event in the same way. */
+/** Watches with the same content key receive an event in the same form. */
 export function contentOf({ prevKv, keysOnly }: WatchSpec): string {
   return `${prevKv ? 'p' : ''}${keysOnly ? 'k' : ''}`;
 }
 
-/** Watches of the same ranges with the same name see the same events in the same way. */
+/** Watches with the same ranges and options key receive identical events. */
 export function optionsOf(spec: WatchSpec): string {
   return `${contentOf(spec)}${spec.noPut ? 'd' : ''}${spec.noDelete ? 'w' : ''}`;
 }

@@ -310,7 +310,7 @@ test('answers that arrive while the process is busy keep the connection', async 
   assert.ok(response.isOpen);
 });
 
-test('a silent server without room for a question is pinged, but rarely', async (t) => {
+test("a silent server with no free stream for a probe is pinged, but rarely", async (t) => {
   const { socket, connection } = await connectAsking(t, [[settingIds.streamsMax, 1]]);
   let now = 0;
   t.mock.method(performance, 'now', () => now);

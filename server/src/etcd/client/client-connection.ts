@@ -37,7 +37,7 @@ import { type CheckedConnection, Patience, SilenceCheck } from './silence.ts';
 /** etcd disconnects clients that ping more often than every 5 s. */
 const pingEveryMs = 10_000;
 
-/** The window of the connection is never used up, so that an unread response stops only its own stream. */
+/** The connection window is never exhausted, so an unread response stalls only its own stream. */
 const opening = Buffer.concat([
   preface,
   settingsFrame([
@@ -48,16 +48,22 @@ const opening = Buffer.concat([
   numbersFrame(frameTypes.windowUpdate, 0, windowMax - initialWindow),
 ]);
 
-/** The other streams are left to unary calls, which would wait behind watches for ever. */
+/**
+ * The remaining streams are reserved for unary calls, which would otherwise wait behind watches
+ * forever.
+ */
 const lastingShare = 3 / 4;
 
 const ignored: StreamListener = { headers: () => {}, data: () => {}, closed: () => {} };
 
 export interface ConnectionOptions {
   readonly clock?: Clock | undefined;
-  /** The number of the first stream. */
+  /** The id of the first stream. */
   readonly firstId?: number;
-  /** The encoded headers of a cheap unary call with an empty request. Without it, a silent server is pinged. */
+  /**
+   * The encoded headers of a cheap unary call with an empty request, used as a liveness probe.
+   * Without it, a silent server is pinged.
+   */
   readonly question?: Buffer;
   readonly patience?: Patience;
 }
@@ -152,7 +158,9 @@ export class ClientConnection {
     return !this.#isClosed && !this.#isEnding && lastId <= windowMax;
   }
 
-  /** Whether another streaming call can begin at once. Assumed before the server has told its limit. */
+  /**
+   * Whether another streaming call can start immediately. True until the server reports its limit.
+   */
   get hasRoom(): boolean {
     return this.isOpen && (!this.#hasSettings || this.#lasting < this.streamingMax);
   }
@@ -171,9 +179,10 @@ export class ClientConnection {
   }
 
   /**
-   * Opens a stream. It waits until the connection is established and the server allows another stream.
-   * @param block the encoded headers of the request, without the dynamic table.
-   * @param isLasting true for a streaming call. Use a connection that {@link hasRoom} for it.
+   * Opens a stream, which waits until the connection is established and the server allows another
+   * stream.
+   * @param block the encoded request headers, without the dynamic table.
+   * @param isStreaming true for a streaming call. Check {@link hasCapacity} first.
    * @throws NotSentError if the connection is closed.
    */
   open(block: Buffer, listener: StreamListener, isLasting = false): ClientStream {
@@ -185,7 +194,7 @@ export class ClientConnection {
     return stream;
   }
 
-  /** Closes the connection after its streams. */
+  /** Closes the connection once its streams have finished. */
   end(): void {
     this.#isEnding = true;
     if (this.#isClosed || this.#streams.size > 0 || this.#waiting.size > 0) return;
@@ -206,7 +215,7 @@ export class ClientConnection {
     this.#silence.stop();
     this.#setFailed(new NotSentError(grpcCodes.unavailable, why));
     for (const stream of [...this.#streams.all(), ...this.#waiting]) {
-      // The server may have processed each request that has a number.
+      // The server may have processed any request that has a stream id.
       const Class = stream.id === 0 ? NotSentError : GrpcError;
       stream.close(new Class(grpcCodes.unavailable, why));
     }
@@ -214,7 +223,7 @@ export class ClientConnection {
 
   /** See {@link CheckedConnection}. */
   #ask(): boolean {
-    // The server owes its settings.
+    // No probe is needed while the server has yet to send its settings.
     if (!this.#hasSettings) return true;
     const hasRoom = this.#streams.size < this.#streamsMax && this.#nextId <= windowMax;
     if (this.#question !== undefined && hasRoom && !this.#isRetired) {
@@ -247,7 +256,10 @@ export class ClientConnection {
     this.#streams.add(id, stream);
   }
 
-  /** Opens no more streams, and closes the connection after those that the server processes. */
+  /**
+   * Stops opening streams, and closes the connection once those that the server accepted have
+   * finished.
+   */
   #retire(why: string, lastId: number): void {
     this.#isRetired = true;
     this.#isEnding = true;
@@ -289,7 +301,7 @@ export class ClientConnection {
 
   #frame(type: number, flags: number, id: number, payload: Buffer): void {
     if (this.#isClosed) return;
-    // A proxy answers pings and widens the window of its connection itself, while the server behind it hangs.
+    // A proxy answers pings and updates the connection window even if the server behind it hangs.
     if (id !== 0 || !this.#hasSettings) this.#silence.heard();
     if (!this.#hasSettings && type !== frameTypes.settings)
       throw protocolError('the first frame must be SETTINGS');

@@ -137,7 +137,7 @@ export class ClientStream {
     else if (size > body.length) this.consumed(size - body.length);
   }
 
-  /** Lets the server send as many bytes more. */
+  /** Lets the server send this many more bytes. */
   consumed(bytes: number): void {
     const more = this.#receiveWindow.giveBack(bytes);
     if (more > 0 && !this.#isClosed) {
@@ -148,7 +148,8 @@ export class ClientStream {
   #ended(): void {
     if (this.#isClosed) return;
     if (!this.#hasSentEnd) {
-      // A reset of a finished stream counts as an attack, so only an incomplete message is cut off with one.
+      // Servers treat resets of finished streams as an attack, so reset only if a message is
+      // incomplete.
       if (this.#unsent.length === 0) this.#sendData(nothing, true);
       else this.#reset();
     }

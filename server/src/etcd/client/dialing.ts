@@ -11,7 +11,7 @@ export interface EtcdTls {
   readonly key?: string | Uint8Array | undefined;
 }
 
-/** What a client takes from its environment; by default from the operating system. */
+/** The client's injectable dependencies, which default to the operating system's. */
 export interface ClientPorts {
   readonly clock?: Clock | undefined;
   /** Returns a stream that is connecting to a URL of {@link urlOf}. */
@@ -55,7 +55,7 @@ export function dial(url: string, tls: EtcdTls): Duplex {
       })
     : connect(target);
   socket.setNoDelay(true);
-  // Finds crashed hosts while there are no calls.
+  // Detects crashed hosts while the connection is idle.
   socket.setKeepAlive(true, keepAliveMs);
   return socket;
 }

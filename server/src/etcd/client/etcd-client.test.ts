@@ -103,7 +103,7 @@ async function limitedServer(t: TestContext, maxConcurrentStreams: number) {
   return { client, found, watch };
 }
 
-test('watches above the limit of a connection use further connections, and leave room for calls', async (t) => {
+test("watches beyond a connection's limit use additional connections, and leave streams free for calls", async (t) => {
   const { client, found, watch } = await limitedServer(t, 4);
   await Promise.all(Array.from({ length: 7 }, watch));
   assert.deepEqual(found, { connections: 3, watches: 7 });

@@ -80,7 +80,7 @@ interface Connected {
  */
 export class EtcdClient {
   readonly endpoints: readonly string[];
-  /** Why endpoints were left since the latest response to {@link status}. */
+  /** Why each endpoint was abandoned since the last response to {@link status}. */
   readonly reasons = new Map<string, string>();
   readonly #urls: readonly string[];
   readonly #options: EtcdClientOptions;
@@ -241,7 +241,7 @@ export class EtcdClient {
         if (connected.checking !== undefined) await connected.checking;
         await this.#options.checkToken?.(token);
         await connection.established;
-        // Other calls may have taken the room meanwhile.
+        // Other calls may have taken the free streams in the meantime.
         if (connection.isOpen && !connection.hasRoom) continue;
         const block = headers.encode(method, all);
         const failed = (error: GrpcError): void => void this.#leaveFaulty(connected, error);
@@ -282,7 +282,8 @@ export class EtcdClient {
     const fault = endpointFaultOf(error);
     if (fault === undefined) return false;
     this.reasons.set(connected.endpoint, (error as GrpcError).message);
-    // A new connection to the same endpoint is no better, and a dead connection is found by its silence.
+    // Reconnecting to the same endpoint would not help, and the liveness check detects dead
+    // connections.
     if (fault === 'silent' && this.#urls.length === 1) return false;
     this.#disconnect(connected, fault !== 'silent');
     return fault === 'refused';
@@ -336,9 +337,9 @@ export class EtcdClient {
   }
 
   /**
-   * Returns a connection with room for another streaming call. A server may limit the streams of a connection, but a client
-   * may then open another one (RFC 9113, 5.1.2).
-   * @throws GrpcError, see {@link checkRoom}.
+   * Returns a connection with capacity for another streaming call. If the server limits the streams
+   * per connection, a client may open another connection (RFC 9113, 5.1.2).
+   * @throws GrpcError, see {@link checkCapacity}.
    */
   #connectedForStream(): Connected {
     this.#connected();
@@ -413,12 +414,12 @@ export class EtcdClient {
 }
 
 /**
- * Stands for no token, and makes etcd ignore the name in the client certificate, as for the requests of its own HTTP gateway.
- * etcd logs a warning for each such request.
+ * A sentinel that sends no token and makes etcd ignore the name in the client certificate, as it
+ * does for its own HTTP gateway. etcd logs a warning for each such request.
  */
 export const withoutCertificate = 'without certificate';
 
-/** Tokens whose header blocks are kept. */
+/** How many tokens have their header blocks cached. */
 const tokensMax = 1_000;
 
 /** Encodes the headers of calls to one endpoint, once for each token and method. */
@@ -464,10 +465,13 @@ class CallHeaders {
   }
 }
 
-/** Stands for a leader whose id is unknown. */
+/** A placeholder for a leader whose id is unknown. */
 const someLeader = '1';
 
-/** Returns true if the server answered, but requires a user. The name in a client certificate need not be one. */
+/**
+ * Returns true if the server answered but requires a user. The name in a client certificate may not
+ * be a user.
+ */
 function needsUser(error: unknown): boolean {
   return (
     error instanceof GrpcError &&

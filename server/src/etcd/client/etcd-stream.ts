@@ -12,7 +12,7 @@ export class AnswerQueue implements StreamListener {
   readonly #reader: MessageReader;
   readonly #status = new CallStatus();
   #messages: Uint8Array[] = [];
-  /** Bytes that the server may send again when the reader needs more. */
+  /** Bytes to return to the flow-control window when the reader asks for more. */
   #bytes = 0;
   #failure: GrpcError | undefined;
   #isClosed = false;
@@ -68,7 +68,10 @@ export interface EtcdStreamOptions {
   readonly failed: (error: GrpcError) => void;
 }
 
-/** A call. Requests are sent at once; responses are read only as fast as the caller consumes them. */
+/**
+ * A streaming call. Requests are sent immediately; responses are read only as fast as the caller
+ * consumes them.
+ */
 export class EtcdStream<Method extends DescMethod> {
   readonly #method: Method;
   readonly #answers: AnswerQueue;

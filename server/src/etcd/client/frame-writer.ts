@@ -10,7 +10,9 @@ import {
   Http2Error,
 } from '../http2/frames.ts';
 
-/** Size at which collected frames are written before the end of the turn. */
+/**
+ * Buffered frames are flushed at this size, without waiting for the event loop iteration to end.
+ */
 const writeBytesMax = 256 * 1024;
 /** Limit on acknowledgements that a server causes but does not read. */
 const unreadRepliesMax = 10_000;
@@ -19,8 +21,8 @@ const unreadRepliesMax = 10_000;
 const emptyTable = Buffer.from([0x20]);
 
 /**
- * Sends the frames of a connection, and collects those of one turn of the event loop into one write. The windows of the
- * server limit the unsent data.
+ * Sends a connection's frames, batching those from one event loop iteration into one write. The
+ * server's flow-control windows limit the unsent data.
  */
 export class FrameWriter {
   /** Whether the server changed the table size limit: the next header block must state the size in use (RFC 7541, 4.2). */

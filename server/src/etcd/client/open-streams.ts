@@ -9,7 +9,7 @@ const slots = 1024;
  */
 export class OpenStreams {
   readonly #recent: (ClientStream | undefined)[] = new Array(slots).fill(undefined);
-  /** Streams whose index a later stream uses. */
+  /** Streams whose array index was taken over by a later stream. */
   readonly #lasting = new Map<number, ClientStream>();
   #size = 0;
 

@@ -31,7 +31,7 @@ export class SharedWindow {
   widen(bytes: number): boolean {
     this.#bytes += bytes;
     if (this.#bytes > windowMax) return false;
-    // A stream that needs more room adds itself again, after the others.
+    // A stream that still has data to send rejoins the back of the queue.
     for (const stream of this.#waiting) {
       if (this.#bytes <= 0) break;
       this.#waiting.delete(stream);

@@ -1,23 +1,24 @@
 import type { Cancel, Clock } from '../../ports.ts';
 
 /**
- * Silence is counted in checks instead of milliseconds, so that a time in which this process did not run counts once: its
- * event loop was busy, or the computer was suspended.
+ * Silence is measured in checks rather than milliseconds, so that a pause of this process (a busy
+ * event loop or a suspended machine) counts as only one check.
  */
 const checkEveryMs = 500;
-/** A server that has not answered a question for this many checks hangs or cannot be reached. */
+/** A server that has not answered a probe for this many checks is hung or unreachable. */
 const checksMin = 6;
 const checksMax = 48;
-/** A connection whose server was heard in this many checks was good. */
+/** A connection counts as good if it received data in this many check intervals. */
 const goodChecks = 10;
 
 /**
- * Decides how long the connections of a client wait for a silent server. If the network or all servers are slow, a new
- * connection is no better than the last one, so the time doubles whenever all endpoints were silent in turn.
+ * Decides how long a client's connections wait for a silent server. Reconnecting doesn't help if
+ * the network or all servers are slow, so the timeout doubles each time all endpoints have timed
+ * out.
  */
 export class Patience {
   readonly #endpoints: number;
-  /** Connections that ended in silence since the last good one. */
+  /** Connections that timed out since the last good one. */
   #silences = 0;
 
   constructor(endpoints: number) {
@@ -29,7 +30,7 @@ export class Patience {
     return Math.min(checksMin * 2 ** rounds, checksMax);
   }
 
-  /** A connection ended in silence. */
+  /** Records that a connection timed out. */
   exhausted(wasGood: boolean): void {
     this.#silences = wasGood ? 1 : this.#silences + 1;
   }
@@ -44,7 +45,7 @@ export interface CheckedConnection {
   giveUp(): void;
 }
 
-/** Finds servers that hang and hosts that crashed, which do not close their connections. */
+/** Detects hung servers and crashed hosts, neither of which close their connections. */
 export class SilenceCheck {
   readonly #connection: CheckedConnection;
   readonly #patience: Patience;
@@ -53,7 +54,7 @@ export class SilenceCheck {
   readonly #stopTimer: Cancel;
   #isHeard = false;
   #isAsked = false;
-  /** Checks since the question. */
+  /** Checks since the probe was sent. */
   #unanswered = 0;
   #heardChecks = 0;
 

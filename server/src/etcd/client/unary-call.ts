@@ -10,7 +10,7 @@ import { withPrefix } from './messages.ts';
 export interface UnaryCallOptions {
   readonly timeoutMs: number;
   readonly answerBytesMax: number;
-  /** The large responses of reads that are being received. Together they may have `answerBytesMax`, too. */
+  /** The bytes of large read responses in flight. `answerBytesMax` also limits their total. */
   readonly reads?: { bytes: number } | undefined;
 }
 
@@ -73,7 +73,7 @@ class UnaryCall implements StreamListener {
     stream.consumed(bytes.length);
   }
 
-  /** @throws GrpcError, which ends the call, if other large responses take the memory. */
+  /** @throws GrpcError, which ends the call, if other large responses have used up the budget. */
   #count(bytes: number): void {
     const { reads, answerBytesMax } = this.#options;
     if (reads === undefined || this.#readBytes > 0 || bytes < largeBytes) return;

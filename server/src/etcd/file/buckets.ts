@@ -24,8 +24,8 @@ export const metaKeys = {
 } as const;
 
 /**
- * Where a file of Lockstep comes from, as JSON in the bucket `meta`, which etcd ignores. Clients use the ids to
- * recognise a restored cluster.
+ * Identifies the Lockstep cluster that wrote a file. Stored as JSON in the `meta` bucket, where
+ * etcd ignores it. Clients use the ids to recognize a restored cluster.
  */
 export interface Origin {
   readonly clusterId: string;

@@ -11,7 +11,7 @@ import {
 import { BytesRow } from './rows.ts';
 import { type NewPage, PageCount, pageBytes, type Row, treePages } from './tree-pages.ts';
 
-/** The page number that etcd uses instead of a list of free pages. */
+/** The page number with which etcd indicates that no freelist is stored. */
 const noFreeList = 0xffff_ffff_ffff_ffffn;
 const pagesPerStep = 16;
 

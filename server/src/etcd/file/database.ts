@@ -12,7 +12,7 @@ import {
   pageKinds,
 } from './page-format.ts';
 
-/** A file that is read in any order. */
+/** A random-access file. */
 export interface ReadableFile {
   readonly name: string;
   readonly bytes: number;

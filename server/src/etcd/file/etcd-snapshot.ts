@@ -142,7 +142,7 @@ function leasesOf(database: Database) {
   return { size: records.length, records: () => records };
 }
 
-/** Returns the names of the members. The members of a restored cluster are others. */
+/** Returns the names of the original members. A restored cluster has different members. */
 function membersOf(database: Database, origin: Origin) {
   const names = [...database.entries(buckets.members)].map(({ value }) => {
     // An etcd wrote this entry; the name is empty until the member has started.

@@ -22,8 +22,8 @@ export interface WrittenState {
 }
 
 /**
- * Writes a state as the database of an etcd. Members and alarms are omitted, because they would remain in a cluster
- * that etcd 3.4 restores.
+ * Writes the state as an etcd database. Members and alarms are omitted, because etcd 3.4 would keep
+ * them in a restored cluster.
  */
 export class EtcdWriter {
   readonly #state: WrittenState;

@@ -15,7 +15,7 @@ export const permissionTypes = {
 } as const satisfies Readonly<Record<PermissionKind, Permission_Type>>;
 const kinds = ['read', 'write', 'readwrite'] as const;
 
-/** @param secret signs tokens. An etcd has its key elsewhere. */
+/** @param secret signs tokens. etcd keeps its signing key outside the database. */
 export function storedUsers(database: Database, secret: string): AuthState {
   let enabled = false;
   let revision = 1;

@@ -3,7 +3,7 @@ import { ProtoWriter } from '../messages/proto-writer.ts';
 import { elementBytes, isBucket, pageHeaderBytes, pageKinds } from './page-format.ts';
 
 export const pageBytes = 4_096;
-/** With the keys of etcd's largest bucket, such a branch page is full. */
+/** This many keys from etcd's largest bucket fill a branch page. */
 const childrenMax = 120;
 
 /** A key with its value. The sizes are computed without writing it. */
@@ -80,7 +80,7 @@ class Tree {
     const siblings = this.#levels[level];
     // Without the other rows of the page, so that they can be freed.
     siblings.push({ id: page.id, firstRow: page.firstRow });
-    // Two pages stay, because bbolt requires at least two children when it deletes keys.
+    // Hold back two pages, because bbolt requires at least two children when it deletes keys.
     if (siblings.length < childrenMax + 2) return;
     yield* this.#addParent(siblings.splice(0, childrenMax), level);
   }

@@ -196,8 +196,8 @@ export class Http2Stream {
     const { sender } = this.#host;
     if (this.#trailers === undefined) sender.data(this.id, Buffer.alloc(0), true);
     else sender.headers(this.id, this.#trailers, true);
-    // Stops a client that still sends the body (RFC 9113, 8.1). Some clients ignore the response if the reset follows
-    // at once.
+    // Stops a client that is still sending the body (RFC 9113, 8.1). Some clients ignore the
+    // response if the reset follows immediately.
     if (!this.hasEnded) {
       const stop = numbersFrame(frameTypes.reset, this.id, errorCodes.noError);
       this.#host.whenRead(() => sender.add(stop));

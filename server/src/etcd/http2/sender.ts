@@ -23,7 +23,7 @@ export interface Waiting {
   push(): void;
 }
 
-/** Sends the frames of a connection; frames from the same turn of the event loop are sent in one write. */
+/** Sends a connection's frames, batching those from one event loop iteration into one write. */
 export class Sender {
   /** Whether the client changed the table size limit: the next header block must state the size in use (RFC 7541, 4.2). */
   isTableChanged = false;
@@ -80,7 +80,7 @@ export class Sender {
   widen(bytes: number): boolean {
     this.#window += bytes;
     if (this.#window > windowMax) return false;
-    // A stream that needs more room adds itself again, after the others.
+    // A stream that still has data to send rejoins the back of the queue.
     for (const stream of this.#waiting) {
       if (this.#window <= 0) return true;
       this.#waiting.delete(stream);
@@ -90,8 +90,8 @@ export class Sender {
   }
 
   /**
-   * Calls {@link Waiting.push} when the window is enlarged.
-   * @param hasOwn whether the stream's own window has room, so that only the connection's window is used up.
+   * Calls {@link WaitingStream.push} when the window grows.
+   * @param hasOwn true if the stream's own window is open and only the connection's is exhausted.
    */
   wait(stream: Waiting, hasOwn: boolean): void {
     (hasOwn ? this.#waiting : this.#narrow).add(stream);
@@ -152,8 +152,8 @@ export class Sender {
   }
 
   /**
-   * Runs at most once per turn of the event loop. Otherwise a client that raises the setting byte by byte would cause a
-   * frame for each byte.
+   * Runs at most once per event loop iteration. Otherwise a client that raises the setting byte by
+   * byte would cause a frame for each byte.
    */
   #pushNarrow(): void {
     this.#isWidened = false;

@@ -1,10 +1,13 @@
-/** Copies the fields of a plain method between the store's requests and replies and etcd's messages. */
+/**
+ * Copies fields between store requests or replies and etcd messages, for the methods in
+ * `plain-methods.ts`.
+ */
 import { type DescMessage, type MessageInitShape, ScalarType } from '@bufbuild/protobuf';
 import type { MemberInfo } from '@lockstep/client/protocol';
 import { Auth, Cluster, Maintenance, type Member, MemberSchema } from '../gen/rpc_pb.ts';
 import { countOf } from './scalars.ts';
 
-/** The methods that a row can name. */
+/** The etcd methods that a row in `plain-methods.ts` can refer to. */
 export const etcdAdministration = { ...Cluster.method, ...Maintenance.method, ...Auth.method };
 
 /** The type in etcd's messages to which a value of the store can be copied, and back. */

@@ -110,7 +110,7 @@ function readFrom<Value extends object>(reader: ProtoReader, described: Message<
         message[name] = readNested(reader, inner as Message<object>);
         break;
       case 'messages': {
-        // The first item needs a list of its own.
+        // The empty list is shared, so allocate a new one for the first item.
         if (message[name] === empty) message[name] = [];
         const items = message[name] as object[];
         items.push(readNested(reader, inner as Message<object>));

@@ -78,7 +78,7 @@ export class ProtoReader {
     return this.#bytes.toString('latin1', start, this.#at);
   }
 
-  /** Skips the value of the present field. */
+  /** Skips the value of the current field. */
   skip(): void {
     if (this.#wireType === 0) while (this.#byte() >= 0x80);
     else if (this.#wireType === 1) this.#advance(8);

@@ -30,7 +30,7 @@ export class ProtoWriter {
     this.#buffer = larger;
   }
 
-  /** The caller must have made room. */
+  /** The caller must have reserved the space. */
   #varint(value: number): void {
     let rest = value;
     while (rest > 0x7f) {

@@ -1,4 +1,7 @@
-/** Inner names that version 1.2 exported from `lockstep/server/migration`. The mark keeps editors from suggesting them. */
+/**
+ * Internal names that version 1.2 exported from `lockstep/server/migration`. The deprecation tag
+ * keeps editors from suggesting them.
+ */
 export {
   /** @deprecated Not meant for applications. */ type EtcdClientOptions,
   /** @deprecated Not meant for applications. */ type EtcdTls,

@@ -1,4 +1,4 @@
-/** Migrations from etcd or Lockstep, used by the `lockstep` command. */
+/** Migrations from etcd or Lockstep, used by the CLI. */
 export type { EtcdTls } from '../client/dialing.ts';
 export type { EtcdClientOptions, EtcdUser } from '../client/etcd-client.ts';
 export {

@@ -6,7 +6,10 @@ import { pauseOrThrow, type Side } from './side.ts';
 /** Operations per transaction; must be below the limit of 128. */
 const detachedAtOnce = 120;
 const renewEveryMs = 1_000;
-/** TTLs are in whole seconds and slightly outdated, so that smaller differences do not show a renewal. */
+/**
+ * TTLs are in whole seconds and slightly stale, so a smaller difference does not indicate a
+ * renewal.
+ */
 const renewedMs = 2_000;
 /** Time limit for a lease in its last second, which the source may revoke late. */
 const lastSecondMs = 5_000;
@@ -75,7 +78,7 @@ export class Leases {
     }
   }
 
-  /** Removes the leases from the list that have expired at the target because they were not renewed in time. */
+  /** Stops tracking leases that expired at the target because they were not renewed in time. */
   async check(): Promise<void> {
     const ids = [...this.#kept.keys()];
     if (ids.length > 0) await this.#host.target.untilAnswered(() => this.#renew(ids));

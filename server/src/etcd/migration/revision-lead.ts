@@ -8,9 +8,9 @@ import type { Side } from './side.ts';
 /** The target is raised again when its revision is less than this above the source's revision. */
 export const leadLeast = 5_000;
 /**
- * How far the target is raised above the source: first `firstLead`, then twice the last lead up to
- * `leadMost`, because each time compacts the whole target. A larger lead would make a migration back to etcd
- * expensive, whose revision can only be raised by writes.
+ * How far the target's revision is raised above the source's. The lead starts at `firstLead` and
+ * doubles up to `leadMax`, because each raise compacts the whole target. A larger lead would make
+ * it expensive to migrate back to etcd, whose revision can only be raised by writes.
  */
 export const firstLead = 10_000;
 export const leadMost = 160_000;

@@ -22,8 +22,8 @@ export interface Foreign {
 export type OwnRequest = 'write' | 'revoke';
 
 /**
- * Watches the target's keys for changes by other clients after a revision. These changes have other revisions than
- * the requests of the migration.
+ * Watches the target for changes that other clients make after a given revision, telling them apart
+ * from the migration's own writes by revision.
  */
 export class TargetGuard {
   readonly #side: Side;
@@ -34,8 +34,8 @@ export class TargetGuard {
   /** Revisions of the migration's own requests whose events may still arrive. */
   readonly #own = new Map<number, OwnRequest>();
   /**
-   * The first change of each revision. The response to a request of the migration may still show that the
-   * change is its own.
+   * The first change in each revision. A pending response may still show that the migration made
+   * it.
    */
   readonly #seen = new Map<number, Change>();
   #isUnknown = false;

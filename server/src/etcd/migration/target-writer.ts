@@ -90,7 +90,7 @@ export class TargetWriter {
     this.#host.own(await this.#host.marker.write(operations));
   }
 
-  /** Writes a large pair without the marker, for which there is no space. The put may be repeated safely. */
+  /** Writes a pair that is too large to share a request with the marker. The put is idempotent. */
   async #writeAlone(batch: ReadonlyMap<ByteString, Pair | undefined>): Promise<void> {
     const { target } = this.#host;
     for (const [key, pair] of batch) {

@@ -12,9 +12,9 @@ interface KeptReply {
   readonly bytes: number;
 }
 
-/** etcd checks a token again after this time, as the gateway does for watches. */
+/** After this long, a token is rechecked with etcd, as it is for watches. */
 const verifiedMs = 60_000;
-/** The memory for the watch of a range, and for each reply and pair besides keys and values. */
+/** Memory overhead per watched range, reply and pair, excluding keys and values. */
 const rangeBytes = 2_000;
 const replyBytes = 500;
 const pairBytes = 200;
@@ -34,7 +34,7 @@ function tokenSize(token = ''): number {
 export class CachedRange {
   readonly watchId: number;
   readonly #replies = new Map<string, KeptReply>();
-  /** The tokens with which etcd has permitted a read, and until when that counts. */
+  /** The tokens for which etcd has allowed a read, and when each result expires. */
   readonly #verifiedUntil = new Map<string | undefined, number>();
   /** The revision of the latest event; undefined until the watch has started. */
   #changedAt: number | undefined;

@@ -142,7 +142,7 @@ export class ReadCache {
     this.#bytes += cached.bytes - before;
   }
 
-  /** Removes the least recently used ranges, and at last the replies of the latest one. */
+  /** Evicts the least recently used ranges and, as a last resort, the latest range's replies. */
   #makeRoom(latest: CachedRange): void {
     for (const { watchId } of this.#ranges.values()) {
       if (this.#bytes <= this.#bytesMax) return;

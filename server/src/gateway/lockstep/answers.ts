@@ -16,7 +16,7 @@ export function errorOf(status: number, text: string): TableError {
     const { compactRevision, revision } = data;
     return new TableError(data.code, message, { compactRevision, revision });
   }
-  // A proxy answers instead of the member, or a later version has further errors.
+  // Either a proxy answered instead of the member, or a newer version sent an unknown error.
   const sentence = message ?? `a member responded with HTTP status ${status}`;
   const isPassing = code === undefined ? status >= 500 : data.retryable === true;
   return new TableError(isPassing ? 'timeout' : 'internal', sentence);

@@ -50,7 +50,7 @@ export class LockstepMembers {
   readonly #requests: MemberRequests;
   readonly #connection: MemberConnection;
   #heartbeat: HeartbeatParams | undefined;
-  /** The only history that this object serves. The identity adds its id. */
+  /** The only history that this object serves. `#identity` fills in its id. */
   readonly #served: StoreHistory;
   readonly #identity: StoreIdentity;
   #epochs: readonly Epoch[] = [];
@@ -93,10 +93,10 @@ export class LockstepMembers {
   }
 
   /**
-   * Runs a method as a user. A call that a member cannot have received is sent to the next one.
-   * @param room tells when the client has room for the response.
-   * @throws TableError (rejects) the error of the member; `no_leader` if no member was reached; `timeout` if the call may
-   * have run.
+   * Runs a method as a user. If a member cannot have received the call, tries the next one.
+   * @param budget signals when the client can accept the response.
+   * @throws TableError (rejects) the member's error; `no_leader` if no member was reached;
+   * `timeout` if the call may have run.
    */
   async call<Name extends UnaryMethodName>(
     name: Name,
@@ -142,7 +142,7 @@ export class LockstepMembers {
     return new MemberSnapshot(response, term);
   }
 
-  /** @param isRepeatable whether the request may run twice. */
+  /** @param isRetryable whether the request may safely run twice. */
   async #atMember<Answer>(
     send: (link: MemberLink, started: (call: ClientRequest) => void) => Promise<Answer>,
     isRepeatable: boolean,
@@ -200,7 +200,10 @@ function lost(url: string, { isSent, message }: LostCallError): TableError {
   return new TableError(isSent ? 'timeout' : 'no_leader', sentence);
 }
 
-/** Reads the response when the client has room for it. @throws TableError (rejects) the error of the member. */
+/**
+ * Reads the response once the client can accept it. @throws TableError (rejects) the member's
+ * error.
+ */
 async function bodyOf(
   response: IncomingMessage,
   room: AnswerRoom,

@@ -12,7 +12,9 @@ export interface MemberConnectionOptions {
   readonly heartbeat: (heartbeat: HeartbeatParams) => void;
 }
 
-/** Without a link, the gateway looks for a member at this interval, also if no client needs one. */
+/**
+ * While disconnected, the gateway looks for a member at this interval, even if no client needs one.
+ */
 const retryMs = 1_000;
 const searchPauseMs = 500;
 
@@ -29,7 +31,7 @@ export class MemberConnection {
   /** The search in progress, or one that has just failed. */
   #search: Promise<void> | undefined;
   #searchAgainAtMs = 0;
-  /** Settles the choice that waits for the first heartbeat of a link. */
+  /** Resolvers for links that are waiting for their first heartbeat. */
   readonly #opening = new Map<MemberLink, (opened: Opened) => void>();
   readonly #stopTicks: Cancel;
   #isClosed = false;

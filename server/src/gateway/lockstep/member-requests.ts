@@ -38,7 +38,7 @@ export interface MemberRequest {
   readonly started?: ((request: ClientRequest) => void) | undefined;
 }
 
-/** Sends HTTP requests to members over kept connections. */
+/** Sends HTTP requests to members over keep-alive connections. */
 export class MemberRequests {
   readonly #plain: Agent;
   readonly #secure: HttpsAgent;

@@ -50,7 +50,7 @@ function versionAnswer(session: ClientHttp2Session): Promise<boolean | undefined
     });
     stream.on('error', () => {});
     stream.on('close', () => {
-      // A server for gRPC only resets the stream and keeps the connection.
+      // A gRPC-only server resets the stream but keeps the connection.
       const isRefused = !session.destroyed && !passing.has(stream.rstCode ?? 0);
       resolve(isRefused ? false : undefined);
     });
@@ -69,7 +69,7 @@ function namesLockstep(text: string): boolean {
 const retryMs = 500;
 
 export interface OpenMembersOptions extends Omit<LockstepMembersOptions, 'clusterId'> {
-  /** Returns whether a server is a Lockstep member; by default, a request for its version tells it. */
+  /** Returns whether a server is a Lockstep member. The default requests the server's version. */
   readonly isLockstep?: typeof isLockstepMember | undefined;
   /** The cluster, and the endpoint of its member that answers at present. */
   readonly cluster: { readonly clusterId: string | undefined; readonly endpoint: string };

@@ -11,9 +11,12 @@ const acknowledgedMin = 64;
 interface ClientRecord {
   readonly renewedMs: number;
   deletedBelow: number;
-  /** No write with a lower number can run any more: it has a receipt, or the client's key refuses it. */
+  /**
+   * No write with a lower sequence number can still run: either it has a receipt or the client's
+   * key rejects it.
+   */
   closedBelow: number;
-  /** The higher numbers that have a receipt. */
+  /** The higher sequence numbers that have a receipt. */
   closed: readonly number[];
   /** The latest token with which the client's user has written. */
   token: string | undefined;
@@ -28,7 +31,7 @@ const newRecord = { deletedBelow: 1, closedBelow: 1, closed: [], token: undefine
 export class ClientRecords {
   readonly newId: () => LeaseId;
   readonly #monotonicMs: () => number;
-  /** In the order of the renewals. */
+  /** Ordered by last renewal. */
   readonly #records = new Map<string, ClientRecord>();
 
   /** @param newId returns an id for a new client. */

@@ -11,16 +11,19 @@ import type {
   TxnOperationReply,
 } from '../../store.ts';
 
-/** Builds the reply of an operation from the state that it read. `before` is the revision after the operation before. */
+/**
+ * Builds an operation's reply from the state that it read. `before` is the revision after the
+ * previous operation.
+ */
 interface Step {
   readonly read: RangeRequest | undefined;
   reply(state: RangeReply, before: number): TxnOperationReply;
 }
 
 /**
- * Computes the first replies of operations that ran at `revision`, from the history of the keys.
- * @throws TableError (rejects) `reply_evicted` if the history is compacted, the caller may no longer read the keys, or
- * an operation depends on the other operations.
+ * Reconstructs the original replies of operations that ran at `revision` from the key history.
+ * @throws TableError (rejects) `reply_evicted` if the history is compacted, the caller may no
+ * longer read the keys, or an operation depends on the other operations.
  */
 export async function firstReplies(
   store: Pick<Store, 'run'>,

@@ -5,7 +5,7 @@ import { hasCode, isDenied } from '../errors.ts';
 import { receiptPrefix } from './user-keys.ts';
 
 /**
- * Asks for a lease with a put that changes nothing: etcd checks the lease before it finds that the
+ * Probes a lease with a put that changes nothing: etcd checks the lease before it finds that the
  * key has no value to keep.
  */
 export async function probeLease(

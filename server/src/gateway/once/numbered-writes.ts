@@ -54,7 +54,7 @@ interface ClientState {
 
 const clientIdPattern = /^[1-9]\d{0,18}$/;
 
-/** Registers clients, and runs each of their numbered writes once. */
+/** Registers clients, and uses their sequence numbers to run each write exactly once. */
 export class NumberedWrites {
   readonly #store: Pick<Store, 'run'>;
   readonly #clients: ClientRecords;
@@ -115,7 +115,7 @@ export class NumberedWrites {
   async run(once: Once, operations: readonly TxnOperation[]): Promise<WriteOutcome> {
     checkOnce(once);
     const { clientId, ackedBelow } = once;
-    // At most one operation beside the write, because etcd counts them.
+    // Add at most one operation to the write, because etcd limits their number.
     const claim = await this.#claim(clientId);
     const deletes = this.#clients.takeDeletion(clientId, ackedBelow);
     const deletion = deletes ? [deleteAcknowledged(once)] : [];
@@ -135,7 +135,7 @@ export class NumberedWrites {
   }
 
   /**
-   * Checks a write that has no receipt, because it can run again without harm.
+   * Checks an idempotent write, which needs no receipt.
    * @throws TableError (rejects) `client_expired`, `reply_evicted`, `too_many_requests`.
    */
   async checkClient(once: Once): Promise<void> {
@@ -242,7 +242,7 @@ function receiptsDenied(): TableError {
   );
 }
 
-/** etcd accepts deletes and compactions without space, but not their receipts. */
+/** When etcd is out of space, it accepts deletes and compactions, but not their receipts. */
 function explained(error: unknown): unknown {
   if (!(error instanceof TableError) || error.code !== 'no_space') return error;
   return new TableError(

@@ -27,13 +27,14 @@ import type { Writer } from './writer.ts';
 export { ClientRecords } from './client-records.ts';
 export { receiptPrefix, userRange } from './user-keys.ts';
 
-/** The values of the receipt of a transaction: the branch that ran. */
+/** A transaction's receipt records which branch ran. */
 const succeededValue = 's' as ByteString;
 const failedValue = 'f' as ByteString;
 
 /**
- * Adds exactly-once writes to a store that ignores `once`. A numbered write and its receipt are one transaction, so that
- * a repeated write finds the receipt at any gateway. Its reply is computed from the history of the keys.
+ * Adds exactly-once writes to a store that ignores `once`. A write and its receipt form one
+ * transaction, so a retry finds the receipt through any gateway. The retry's reply is reconstructed
+ * from the key history.
  */
 export class OnceStore implements Pick<Store, 'run'> {
   readonly #store: Pick<Store, 'run'>;
@@ -69,7 +70,7 @@ export class OnceStore implements Pick<Store, 'run'> {
     return own === undefined ? this.#store.run(name, request, options) : own(request, options);
   }
 
-  /** Methods that use numbers or receipts, or must not show receipts. */
+  /** Methods that use sequence numbers or receipts, or that must hide receipts. */
   readonly #methods: Partial<StoreHandlers> = {
     'kv.range': async (request, options) =>
       this.#store.run('kv.range', userRange(request), options),
@@ -171,7 +172,7 @@ function withReceipt(
   return hasReceipt(branch) ? [...branch, receiptPut(once, value)] : branch;
 }
 
-/** The transaction around that of the user has two conditions, and the branch has the receipt. */
+/** The transaction that wraps the user's adds two conditions, and the branch adds the receipt. */
 function explainOperations(error: unknown): never {
   if (!(error instanceof TableError) || error.code !== 'too_many_operations') throw error;
   throw new TableError(

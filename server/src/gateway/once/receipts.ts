@@ -1,10 +1,13 @@
 /**
- * The keys with which a cluster records numbered writes. All of them are attached to the lease of their client:
+ * The keys that record exactly-once writes in the cluster. All are attached to their client's
+ * lease:
  *
  * - `<prefix><client id>`: the client's `ackedBelow`. It exists as long as the client does.
- * - `<prefix><client id>/<sequence>`: the receipt of a write that ran. Its revision is that of the write.
- * - `<prefix><client id>/user`: the name of the user who registered the client. Gateways of 0.1 neither write nor read
- *   it, so their clients belong to the first user who writes through another gateway.
+ * - `<prefix><client id>/<sequence>`: the receipt of a write that ran, at the same revision as the
+ *   write.
+ * - `<prefix><client id>/user`: the user who registered the client. Version 0.1 gateways neither
+ *   write nor read it, so their clients belong to the first user who writes through another
+ *   gateway.
  */
 
 import type { ByteString, LeaseId, Once } from '@lockstep/client/protocol';
@@ -68,7 +71,7 @@ export function isNew(once: Once): readonly Compare[] {
   ];
 }
 
-/** A comparison of values is false for a missing key, so for a client that has expired. */
+/** A value comparison is false for a missing key, and therefore for an expired client. */
 function acknowledgesLessThan(clientId: string, sequence: number): Compare {
   return {
     key: clientKey(clientId),

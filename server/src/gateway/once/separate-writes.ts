@@ -25,8 +25,8 @@ import type { NumberedWrites, WriteOutcome } from './numbered-writes.ts';
 import { putOf, receiptKey, receiptPut } from './receipts.ts';
 
 /**
- * Runs the numbered writes that cannot be part of an etcd transaction. Their receipt is written first and states the
- * intent, so that a repeated write which finds its work done reports success.
+ * Runs the exactly-once writes that cannot be part of an etcd transaction. The receipt is written
+ * first to record the intent, so a retry that finds the work already done reports success.
  */
 export class SeparateWrites {
   readonly #store: Pick<Store, 'run'>;
@@ -108,7 +108,7 @@ export class SeparateWrites {
     return receiptOf(await this.#writes.run(once, [receiptPut(once, value)]), value);
   }
 
-  /** Grants a lease that exists only if this write has granted it. */
+  /** Grants a lease that can already exist only if an earlier attempt of this write granted it. */
   async #grantOrRenew(request: LeaseGrantRequest): Promise<Stamped<LeaseGrantReply>> {
     const { id } = request;
     try {
@@ -129,7 +129,7 @@ export class SeparateWrites {
   }
 }
 
-/** The values of the receipt of a grant. That of a granted lease is its TTL. */
+/** Receipt values for a lease grant. Once the lease is granted, the receipt holds its TTL. */
 const takenValue = 'taken' as ByteString;
 const intendedValue = emptyBytes;
 
@@ -137,7 +137,10 @@ function receiptOf(outcome: WriteOutcome, written: ByteString) {
   return { receipt: outcome.isFirst ? written : outcome.receipt, stamp: outcome.stamp };
 }
 
-/** Returns a positive 64-bit number. Two of a million leases have the same one with a probability of about 10^-7. */
+/**
+ * Returns a positive 64-bit number. The chance of a collision among a million leases is about
+ * 10^-7.
+ */
 export function derivedLeaseId({ clientId, sequence }: Once): LeaseId {
   const hash = createHash('sha256').update(`${clientId}/${sequence}`).digest();
   return String(BigInt.asUintN(63, hash.readBigUInt64BE()) || 1n);

@@ -1,6 +1,6 @@
 /**
- * Separates the keys of users from the receipts of numbered writes, which are keys of the same cluster. Valid UTF-8
- * never contains the byte 0xFF, and it sorts after all text.
+ * Separates user keys from the receipts of exactly-once writes, which live in the same cluster. The
+ * byte 0xFF never occurs in valid UTF-8 and sorts after all text.
  */
 import { type ByteString, type LeaseId, TableError } from '@lockstep/client/protocol';
 import type { KeyRange, PutRequest, TxnOperation, TxnRequest } from '../../store.ts';
@@ -25,8 +25,8 @@ export function checkUserKey(key: ByteString): void {
 }
 
 /**
- * The lease of a client's receipts does not exist for users: a client could not write any more after another user has
- * revoked its lease or attached a key.
+ * Hides receipt leases from users. If another user revoked one or attached a key to it, its client
+ * could no longer write.
  * @throws TableError `lease_not_found`.
  */
 export function checkUserLease(id: LeaseId): void {
@@ -39,7 +39,10 @@ export function checkUserPut({ key, lease }: PutRequest): void {
   checkUserLease(lease);
 }
 
-/** Ends a range before the receipts, also the range of a watch. @throws TableError `invalid_params`. */
+/**
+ * Clamps a range, including a watch's, to exclude the receipts. @throws TableError
+ * `invalid_params`.
+ */
 export function userRange<Range extends KeyRange>(range: Range): Range {
   checkUserKey(range.key);
   const { rangeEnd } = range;
@@ -47,7 +50,9 @@ export function userRange<Range extends KeyRange>(range: Range): Range {
   return { ...range, rangeEnd: userKeysEnd };
 }
 
-/** Ends all ranges of a transaction before the receipts. @throws TableError `invalid_params`. */
+/**
+ * Clamps all ranges in a transaction to exclude the receipts. @throws TableError `invalid_params`.
+ */
 export function userTxn({ compares, success, failure }: TxnRequest): TxnRequest {
   return {
     compares: compares.map(userRange),

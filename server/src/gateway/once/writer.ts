@@ -3,7 +3,7 @@ import { Auth } from '../../etcd/gen/rpc_pb.ts';
 import type { UpstreamUser } from '../../service/caller.ts';
 import type { UpstreamCalls } from '../calls.ts';
 
-/** The user of numbered writes, to whom the numbers of a client belong [W-101]. */
+/** The user who makes exactly-once writes and owns the client's sequence numbers [W-101]. */
 export interface Writer {
   readonly token: string;
   /** Returns the user's name as UTF-8. */

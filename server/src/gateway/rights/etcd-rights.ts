@@ -16,11 +16,11 @@ import { userRange } from '../once/user-keys.ts';
 import { escapesEtcd, isCheckedByEtcd, type Needs, needsOf } from './needs.ts';
 import type { RightsProbes } from './rights-probes.ts';
 
-/** The check of a lease reads all its keys, so its result holds for this long. */
+/** Checking a lease reads all its keys, so the result is cached for this long. */
 const leaseCheckMs = 60_000;
 const checkedLeasesMax = 50_000;
 
-/** A member requires a user for these methods, and many versions of etcd do not. */
+/** Lockstep members require a user for these methods, but many etcd versions do not. */
 const openAtEtcd: ReadonlySet<StoreMethod> = new Set<StoreMethod>([
   'lease.grant',
   'lease.revoke',
@@ -33,16 +33,16 @@ const openAtEtcd: ReadonlySet<StoreMethod> = new Set<StoreMethod>([
 export interface SharedRights {
   readonly cluster: Pick<Upstream, 'isAuthEnabled'>;
   readonly clock: Clock;
-  /** When a user was found to have the rights to a lease, by lease and user, oldest first. */
+  /** When each user's permission to use a lease was verified, by lease and user, oldest first. */
   readonly checkedLeases: Map<string, number>;
   /** The checks that are running, by lease and token. */
   readonly leaseChecks: Map<string, Promise<boolean>>;
 }
 
 /**
- * Holds a user of an etcd to the rules of a member, also where that etcd checks less. That costs
- * one extra request for a transaction with a receipt or with nested transactions, and two requests
- * a minute for each lease in use.
+ * Enforces Lockstep's permission rules on an etcd user, even where etcd checks less. This costs one
+ * extra request for a transaction with a receipt or nested transactions, and two requests a minute
+ * for each lease in use.
  */
 export class EtcdRights {
   readonly #shared: SharedRights;
@@ -71,12 +71,12 @@ export class EtcdRights {
       return send();
     }
     const needs = needsOf(name, request);
-    // etcd refuses a JWT from before a new password only in requests for keys.
+    // etcd rejects a JWT issued before a password change only in key requests.
     if (needs.root || openAtEtcd.has(name)) await this.requireUser();
     if (needs.root && !name.startsWith('auth.') && !(await this.#probes.isRoot()))
       throw rootDenied();
     if (!isCheckedByEtcd(name, request, once !== undefined)) await this.#requireKeys(needs);
-    // etcd checks a revoke, but a numbered one attaches a key to the lease before that.
+    // etcd checks a revoke itself, but an exactly-once revoke first attaches a key to the lease.
     if (name !== 'lease.revoke' || once !== undefined)
       for (const id of needs.leases) await this.#requireLease(id, name);
     if (name === 'lease.timeToLive')
@@ -138,7 +138,7 @@ export class EtcdRights {
     throw leaseDenied(id, 'read');
   }
 
-  /** Rejects with the error, or with one that names the right if etcd has refused the request. */
+  /** Rethrows the error, naming the missing permission if etcd denied the request. */
   async #explain(error: unknown, needs: Needs): Promise<never> {
     if (!isDenied(error) || error.message !== errorTable.permission_denied.text) throw error;
     if (needs.root) throw rootDenied();

@@ -22,7 +22,7 @@ export interface Needs {
   readonly root: boolean;
 }
 
-/** Returns the rights that a member would ask for, in the same order. */
+/** Returns the permissions that a Lockstep member would check, in the same order. */
 export function needsOf<Name extends StoreMethod>(name: Name, request: RequestOf<Name>): Needs {
   const needs = { keys: [] as KeyRight[], leases: new Set<LeaseId>(), root: false };
   const recorder: Caller = {
@@ -43,21 +43,23 @@ export function needsOf<Name extends StoreMethod>(name: Name, request: RequestOf
 }
 
 /**
- * Returns whether every version of etcd checks all rights to keys that a request needs. Many check
- * nothing in a nested transaction, and no right to read for a put.
+ * Returns whether every etcd version checks all the key permissions that a request needs. Many
+ * check nothing in a nested transaction, and never check read permission for a put.
  */
 export function isCheckedByEtcd(name: StoreMethod, request: object, isNumbered: boolean): boolean {
   if (name === 'kv.put') return needsOf(name, request as PutRequest).keys.length === 1;
   if (name !== 'kv.txn') return true;
   const txn = request as TxnRequest;
-  // The receipt nests the transaction.
+  // Adding the receipt turns this into a nested transaction.
   if (isNumbered && !isReadOnly(txn)) return false;
   return allOperations(txn).every((one) =>
     one.type === 'put' ? isCheckedByEtcd('kv.put', one.request, false) : one.type !== 'txn',
   );
 }
 
-/** Returns whether etcd may run a transaction for a caller without a user, whom it must refuse. */
+/**
+ * Returns whether etcd might run this transaction for an anonymous caller that it should reject.
+ */
 export function escapesEtcd(txn: TxnRequest, isNumbered: boolean): boolean {
   if (txn.compares.length > 0 || (isNumbered && !isReadOnly(txn))) return false;
   return txn.success.length > 0 && txn.success.every(({ type }) => type === 'txn');

@@ -11,7 +11,7 @@ import { hasCode, isDenied } from '../errors.ts';
 import { probeLease } from '../once/lease-probe.ts';
 import type { KeyRight } from './needs.ts';
 
-/** Asks an etcd for the rights of a user, with requests that it checks and that change nothing. */
+/** Probes a user's permissions with requests that etcd authorizes but that change nothing. */
 export class RightsProbes {
   readonly #etcd: Pick<Store, 'run'>;
 
@@ -29,7 +29,7 @@ export class RightsProbes {
     return isPermitted(this.#etcd.run('auth.roleList', {}));
   }
 
-  /** Returns the index of the first right that the user lacks, or -1. */
+  /** Returns the index of the first permission that the user lacks, or -1. */
   async firstLacking(rights: readonly KeyRight[]): Promise<number> {
     if (rights.length === 0) return -1;
     if (rights.length <= limits.txnOperationsMax && (await this.#hasAll(rights))) return -1;
@@ -41,7 +41,7 @@ export class RightsProbes {
     return second < 0 ? -1 : half + second;
   }
 
-  /** Also returns false if etcd does not take so much in one request. */
+  /** Also returns false if the probe exceeds etcd's request limits. */
   async #hasAll(rights: readonly KeyRight[]): Promise<boolean> {
     // Without conditions, this branch never runs.
     const failure = rights.map(

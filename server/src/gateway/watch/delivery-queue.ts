@@ -5,7 +5,7 @@ import type { RevisionBatches } from './revision-batches.ts';
 const eventsPerTurn = 2_000;
 const eventsPerWatch = 200;
 
-/** Delivers logged events to watches that are behind, in turns, until they are up to date. */
+/** Delivers logged events to lagging watches, round-robin, until they catch up. */
 export class DeliveryQueue {
   readonly #clock: Clock;
   readonly #batches: RevisionBatches;

@@ -58,7 +58,7 @@ export class Feed implements WatchFeed {
   #retryAt = 0;
   /** Since when no member has answered. */
   #silentSince: number | undefined;
-  /** As at a member, watches end when the leader is lost, but not those that are created without one. */
+  /** As on a member, losing the leader ends watches, except those created while there was none. */
   #hadLeader = false;
   #idleSince: number | undefined;
   #goal = 0;
@@ -192,13 +192,13 @@ export class Feed implements WatchFeed {
       this.#call.reach(this.#goal);
       for await (const item of this.#call.items()) {
         if (this.#isClosed || !this.#take(item)) break;
-        // Slow clients slow down the cluster's member instead of filling the log.
+        // Slow clients apply backpressure to the upstream member instead of filling the log.
         if (this.#live.size === 0) await this.#wanted();
       }
     } catch (error) {
       if (!(error instanceof TableError || error instanceof GrpcError)) throw error;
       if (isRefusal(error)) this.#owner.refused();
-      // Another gateway may have room. Clients that try again here are told the reason.
+      // Another gateway may have capacity. Clients that retry here are told the reason.
       if (error instanceof TableError && error.code === 'too_many_requests') {
         this.endAll('server_stopped');
       }
@@ -312,7 +312,7 @@ export class Feed implements WatchFeed {
     this.#sendProgress(false);
   }
 
-  /** @param isForServed also notify watches that had an event since the last notification. */
+  /** @param includeActive also notify watches that had an event since the last notification. */
   #sendProgress(isForServed: boolean): void {
     for (const [owner, watches] of this.#live) {
       const ids: number[] = [];

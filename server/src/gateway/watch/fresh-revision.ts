@@ -1,6 +1,6 @@
 /**
- * Reads the revision of the cluster. Callers share requests, but not one that was sent before the call: its answer may be
- * older than a write that the caller knows.
+ * Reads the cluster's revision. Callers share requests, but never one already in flight, whose
+ * answer might predate a write that the caller has seen.
  */
 export class FreshRevision {
   readonly #read: () => Promise<number>;

@@ -37,7 +37,10 @@ export class GatewayWatch {
   readonly request: WatchRequest;
   readonly user: UpstreamUser | undefined;
   readonly start: number;
-  /** The feed whose new events the watch receives at once; undefined while the watch is behind or has no credits. */
+  /**
+   * The feed that delivers new events to this watch directly; undefined while the watch is behind
+   * or has no credits.
+   */
   feed: WatchFeed | undefined;
   /** All events before this revision were delivered or did not match. May be outdated while `feed` is set. */
   next: number;

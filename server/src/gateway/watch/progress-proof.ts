@@ -10,9 +10,9 @@ interface Answer {
 }
 
 /**
- * Decides which answers to progress requests to trust. Before versions 3.4.25 and 3.5.8, etcd may answer before it has
- * sent earlier events. An answer is then trusted if no event arrived between it and a later answer. While other watches
- * of the call have events, the later answer must come some time later.
+ * Decides which progress responses to trust. Before 3.4.25 and 3.5.8, etcd may respond before it
+ * has sent earlier events, so a response is trusted only if no event arrives between it and a later
+ * one. If the call's other watches are receiving events, the two responses must be some time apart.
  */
 export class ProgressProof {
   readonly #watches: readonly number[];

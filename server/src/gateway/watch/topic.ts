@@ -8,7 +8,7 @@ import type { TopicPlan } from './watch-call.ts';
 /** A watch joins a feed that reaches its start after at most this many revisions, which takes about a second. */
 const revisionsAheadMax = 10_000;
 
-/** A feed that starts at most this many revisions ago begins to read at once. */
+/** A feed that starts at most this many revisions back begins reading immediately. */
 const revisionsAtOnceMax = 100;
 
 export interface TopicSetup extends FeedSetup {
@@ -20,7 +20,7 @@ export interface TopicSetup extends FeedSetup {
   advanced(): void;
 }
 
-/** Usually all watches of a topic share one feed. */
+/** One user's watches on the same ranges. They usually share a single feed. */
 export class Topic implements WatchTopic {
   /** Its ranges are sorted; none if no key can match. */
   readonly plan: TopicPlan;

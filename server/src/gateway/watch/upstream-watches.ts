@@ -36,7 +36,10 @@ export interface UpstreamWatchesOptions {
   currentRevision(): Promise<number>;
   /** Rejects with `permission_denied` or `invalid_auth_token` if the user may not read the ranges. */
   authorise(user: UpstreamUser | undefined, ranges: readonly KeyRange[]): Promise<void>;
-  /** Returns the part of a range that clients may see; by default the part without the receipts of numbered writes. */
+  /**
+   * Returns the part of a range that clients may see. The default excludes the receipts of
+   * exactly-once writes.
+   */
   readonly visible?: ((range: KeyRange) => KeyRange) | undefined;
   /** Limit of the events that are kept for each upstream watch; 16 MiB by default. */
   readonly logBytesMax?: number | undefined;
@@ -132,8 +135,8 @@ export class UpstreamWatches {
   }
 
   /**
-   * Ends the watches of clients that would continue after a revision of an earlier history, as after a compaction: they
-   * read the keys again. The other clients do so when they connect again.
+   * Ends watches that would resume from a revision of an earlier history, as if it were compacted,
+   * so that their clients reread the keys. Other clients do so when they reconnect.
    */
   endReplaced(): void {
     for (const { watches } of this.#topics.values()) {

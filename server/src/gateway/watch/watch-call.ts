@@ -26,8 +26,8 @@ export interface CallPlan extends TopicPlan {
 }
 
 /**
- * A watch pauses by a cancellation, and is created again when its waiting events were taken. The states show what the
- * member has confirmed.
+ * A watch is paused by canceling it, and recreated once its buffered events are consumed. The
+ * states track what the member has confirmed.
  */
 type Pause = 'cancelling' | 'cancelled' | 'creating';
 
@@ -63,7 +63,7 @@ export class WatchCall {
   /** Progress is requested until the feed is complete up to this revision. */
   #goal = 0;
 
-  /** @param isExact see {@link ProgressProof}. */
+  /** @param isExact see {@link ProgressVerifier}. */
   constructor(stream: UpstreamStream, plan: CallPlan, clock: CallClock, isExact = false) {
     this.#stream = stream;
     this.#plan = plan;
@@ -154,7 +154,8 @@ export class WatchCall {
     this.#proof.answered(revision, this.#clock.monotonicMs(), (each, upTo) =>
       this.#pass(each, upTo),
     );
-    // Another answer can prove this one at once. Otherwise the next request waits for a tick.
+    // A second response can confirm this one immediately. Otherwise the next request waits for a
+    // tick.
     if (this.#proof.isCaughtUp && revision >= this.#goal) this.tick();
     return this.#takeRevisions();
   }
@@ -164,7 +165,8 @@ export class WatchCall {
     if (this.#paused.delete(watch)) this.#proof.restarted(watch);
     if (this.#createdAt.size < this.#plan.ranges.length) return undefined;
     this.#proof.created(revision - this.#plan.start + 1);
-    // Each event needs an answer. Find out now whether the watches are behind, so that the first event waits for one only.
+    // Each event needs a progress response. Check now whether the watches are behind, so that the
+    // first event waits for only one.
     if (this.#plan.ranges.length > 1) this.#ask();
     else this.tick();
     return { type: 'created' };
@@ -197,7 +199,10 @@ export class WatchCall {
     return this.#takeRevisions();
   }
 
-  /** An answer does not include a paused watch, also if the answer arrives before the watch is created again. */
+  /**
+   * A progress response doesn't cover a paused watch, even if it arrives before the watch is
+   * recreated.
+   */
   #pass(watch: number, revision: number): void {
     if (!this.#paused.has(watch)) this.#merger.pass(watch, revision);
   }

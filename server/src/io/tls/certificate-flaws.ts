@@ -1,4 +1,4 @@
-/** Finds the reasons for which others will refuse the certificate of a port. */
+/** Finds the reasons why clients or peers would reject a port's certificate. */
 import type { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 
@@ -13,7 +13,7 @@ export interface Purpose {
 
 export interface Flaw {
   readonly kind: 'time' | 'name' | Usage;
-  /** The rest of a sentence that begins with the name of the file. */
+  /** The message, which is printed after the file name. */
   readonly text: string;
 }
 

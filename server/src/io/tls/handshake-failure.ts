@@ -8,7 +8,10 @@ export function clientRefusal(error: NodeJS.ErrnoException, socket: TLSSocket): 
   return error.code === 'ECONNRESET' ? undefined : handshakeFailure(error);
 }
 
-/** Describes a failed handshake in the words of the client's `describeTlsError`; other errors keep their message. */
+/**
+ * Describes a failed handshake with the same wording as the client's `describeTlsError`. Other
+ * errors keep their message.
+ */
 export function handshakeFailure(error: NodeJS.ErrnoException): string {
   switch (error.code) {
     case 'ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE':

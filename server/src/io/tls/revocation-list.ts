@@ -1,6 +1,7 @@
 /**
- * Reads certificate revocation lists (RFC 5280, 5.1): a certificate is revoked if its serial number is in a list of its
- * issuer. OpenSSL would also refuse all certificates without a list of each CA, or after the time of the next update.
+ * Reads certificate revocation lists (RFC 5280, 5.1). A certificate is revoked if its issuer's CRL
+ * lists its serial number. OpenSSL's own check would also reject every certificate if a CA has no
+ * CRL, or the CRL is past its next update time.
  */
 import type { X509Certificate } from 'node:crypto';
 
@@ -20,7 +21,10 @@ interface Element {
 
 const tags = { integer: 0x02, sequence: 0x30, utcTime: 0x17, generalizedTime: 0x18 } as const;
 
-/** Stands for the issuer of a list with certificates of other CAs, whose entries have this extension (RFC 5280, 5.3.3). */
+/**
+ * Wildcard issuer for an indirect CRL, which lists other CAs' certificates using the extension
+ * below (RFC 5280, 5.3.3).
+ */
 const anyIssuer = '*';
 const certificateIssuer = Buffer.from('0603551d1d', 'hex');
 
@@ -67,7 +71,9 @@ function issuersOf({ raw }: X509Certificate): readonly string[] {
   return [issuerIn(signedFields(raw)), anyIssuer];
 }
 
-/** In a certificate as in a list, the first sequence is the algorithm, and the second is the issuer. */
+/**
+ * In both certificates and CRLs, the first sequence is the algorithm and the second is the issuer.
+ */
 function issuerIn(fields: readonly Element[]): string {
   const [, name] = fields.filter(({ tag }) => tag === tags.sequence);
   return nameOf(contentOf(name, tags.sequence));

@@ -28,7 +28,7 @@ export interface TlsIdentityOptions {
   readonly caFile?: string | undefined;
   readonly crlFile?: string | undefined;
   readonly allowedNames?: AllowedNames | undefined;
-  /** What others expect of the certificate. */
+  /** What clients or peers require of the certificate. */
   readonly purpose?: Purpose | undefined;
   readonly minVersion: 'TLSv1.2' | 'TLSv1.3';
   readonly maxVersion: 'TLSv1.2' | 'TLSv1.3';
@@ -103,12 +103,12 @@ export class TlsIdentity {
     return this.#options.caFile !== undefined;
   }
 
-  /** The first certificate that expires: of the own chain, and of the trusted CA certificates. */
+  /** The earliest-expiring certificate in this identity's chain, and among the trusted CAs. */
   get firstToExpire(): FirstToExpire {
     return this.#loaded.firstToExpire;
   }
 
-  /** Why others will refuse the certificate that is in use. */
+  /** Why clients or peers would reject the current certificate. */
   get flaws(): readonly Flaw[] {
     return flawsOf(this.#loaded.leaf, this.#options.purpose);
   }
@@ -181,14 +181,19 @@ export class TlsIdentity {
     if (lists !== undefined) this.#use({ ...this.#loaded, lists, revoked: revokedIn(lists) });
   }
 
-  /** Returns a flaw that only the new certificate has, unless the old one is not valid now. */
+  /**
+   * Returns a problem that only the new certificate has, provided the old one is currently valid.
+   */
   #reasonToKeep(next: X509Certificate): Flaw | undefined {
     const present = this.flaws.map(({ kind }) => kind);
     if (present.includes('time')) return undefined;
     return flawsOf(next, this.#options.purpose).find(({ kind }) => !present.includes(kind));
   }
 
-  /** Takes only the new CAs and revocation lists. The new certificate may become valid, so each check reads it again. */
+  /**
+   * Loads only the new CAs and CRLs. The new certificate may become valid later, so each check
+   * rereads it.
+   */
   async #keepCertificate(stamp: string, flaw: Flaw): Promise<void> {
     if (this.#flawedStamp === stamp) return;
     this.#flawedStamp = stamp;
@@ -246,7 +251,7 @@ interface Loaded {
   readonly stamp: string;
   readonly firstToExpire: FirstToExpire;
   readonly lists: readonly RevocationList[];
-  /** The certificates in all lists. */
+  /** The revoked certificates from all CRLs. */
   readonly revoked: ReadonlySet<string>;
 }
 
@@ -272,7 +277,7 @@ async function load(options: TlsIdentityOptions, pair?: Loaded['pair']): Promise
     minVersion,
     maxVersion,
     ciphers,
-    // A resumed session does not show the intermediate CAs, which a list may revoke.
+    // A resumed session does not expose the intermediate CAs, which a CRL may revoke.
     secureOptions: crlFile === undefined ? undefined : constants.SSL_OP_NO_TICKET,
     ca: ca === undefined ? undefined : trusted.map(trustAnchor).join(''),
   };

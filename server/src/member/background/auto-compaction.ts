@@ -57,7 +57,10 @@ export class AutoCompaction {
     return target === 0 ? undefined : target;
   }
 
-  /** Returns true if a revision from `tick` is due to the limit of the history, and not to the configured mode. */
+  /**
+   * Returns true if the history size limit, rather than the configured mode, triggered this
+   * compaction from `tick`.
+   */
   isEarly(revision: number): boolean {
     return revision === this.#overLimitTarget;
   }

@@ -10,7 +10,7 @@ import { HashChecks, type HashTaken } from './hash-checks.ts';
 import { HeldWrites } from './held-writes.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
 
-/** Revisions swept per turn of the event loop: takes well below a millisecond. */
+/** Sweeping this many revisions takes well under a millisecond. */
 const sweptPerTurn = 100;
 const watchProgressMs = 10_000;
 
@@ -22,7 +22,7 @@ export interface BackgroundEvents extends CompactionEvents {
   compacted(): void;
   /** Called when the state of this member differs from the other members. */
   corrupt(): void;
-  /** True if this leader is sick and no other member can take over. */
+  /** True if this leader is unhealthy and no other member can take over. */
   hasNoSuccessor(): boolean;
   fail(error: Error): void;
 }
@@ -97,7 +97,10 @@ export class BackgroundTasks {
     if (this.#tick % this.#progressTicks === 0) this.#events.watchProgress();
   }
 
-  /** Raises the NOSPACE alarm at the quota or for a full disk. Clears no alarm of an operator. */
+  /**
+   * Raises the NOSPACE alarm when the quota is reached or the disk is full. Never clears an alarm
+   * raised by an operator.
+   */
   #checkQuota(stateBytes: number, alarms: readonly Alarm[]): void {
     const raised = alarms.filter(({ alarm }) => alarm === 'nospace');
     const alarmed = raised.length > 0;
@@ -117,7 +120,7 @@ export class BackgroundTasks {
     return !alarmed && this.#events.hasNoSuccessor() ? 'raise' : undefined;
   }
 
-  /** Calls `propose` for the write of a client when the disk has room for it. */
+  /** Calls `propose` for a client's write once there is disk space for it. */
   admit<Reply>(needsRoom: boolean, propose: () => Promise<Reply>): Promise<Reply> {
     const run = (): Promise<Reply> =>
       needsRoom && this.#isOutOfDisk
@@ -136,7 +139,7 @@ export class BackgroundTasks {
   get #awaitsRoom(): boolean {
     const { disk } = this.#events;
     if (!disk.isExceeded || this.#isOutOfDisk) return false;
-    // A leader that has raised no alarm in this time has room for the writes.
+    // If the leader hasn't raised an alarm by now, it has enough space for the writes.
     return this.#events.leads() || disk.fullTicks < 2 * this.#options.raft.electionTicks;
   }
 

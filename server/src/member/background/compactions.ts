@@ -22,7 +22,7 @@ export interface CompactionEvents {
   readonly reports: EventReports;
   machine(): Machine;
   leads(): boolean;
-  /** The time of the cluster. */
+  /** The cluster time. */
   seconds(): number;
   propose(command: Command, done: (outcome: Outcome) => void): void;
 }
@@ -38,7 +38,7 @@ export class Compactions {
   readonly #schedule: AutoCompaction;
   /** The revision at which the store should be compacted. */
   #target = 0;
-  /** Whether the compaction in progress takes history before its time, and whether that is reported. */
+  /** Whether the current compaction discards history early, and whether that has been reported. */
   #earliness: 'onTime' | 'early' | 'reported' = 'onTime';
   #isProposed = false;
   #expiredAt = 0;
@@ -49,19 +49,27 @@ export class Compactions {
     this.#schedule = new AutoCompaction(options.autoCompaction);
   }
 
-  /** What the existing keys leave of a majority's quotas and disks. History may take half of it, of which the archive may take half. */
+  /**
+   * Bytes that live keys leave free in a majority's quotas and disks. History may use half, and the
+   * archive half of that.
+   */
   get #roomBytes(): number {
     return Math.min(this.#quotaRoomBytes, this.#events.disk.roomBytes);
   }
 
-  /** Infinity if keys and leases fill the quota, because giving up history would allow no write. */
+  /**
+   * Infinity if keys and leases alone fill the quota, because discarding history would not help.
+   */
   get #quotaRoomBytes(): number {
     const { store, leases } = this.#events.machine();
     const bytes = this.#events.quota.historyBytes - store.liveBytes - leases.bytes;
     return bytes > 0 ? bytes : Infinity;
   }
 
-  /** Followers compact only if their leader does not know that the disks of a majority lack room. */
+  /**
+   * Followers propose compactions only if the leader can't tell that a majority is low on disk
+   * space.
+   */
   get #proposes(): boolean {
     if (this.#events.leads()) return true;
     if (!this.#events.disk.isUnknownToLeader) return false;
@@ -87,7 +95,10 @@ export class Compactions {
     this.#expire();
   }
 
-  /** Each command visits all keys of the archive, so it runs after each tenth of the retention, and at least once an hour. */
+  /**
+   * Expiry scans the whole archive, so it runs only ten times per retention period, but at least
+   * hourly.
+   */
   #expire(): void {
     const retention = Math.ceil(this.#options.archiveRetentionMs / 1000);
     if (retention === 0 || !this.#events.leads()) return;
@@ -113,7 +124,10 @@ export class Compactions {
     return Math.min(this.#options.archiveBytes, Math.floor(this.#roomBytes / 4));
   }
 
-  /** @param written the steps added since the last command. The next one archives more, or it would never catch up. */
+  /**
+   * @param written the work added since the last command, in steps. The next command must archive
+   * more than that to catch up.
+   */
   #proposeNext(written: number): void {
     if (this.#isProposed) return;
     const command = this.#command(stepsMin + 2 * written);

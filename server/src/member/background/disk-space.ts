@@ -26,24 +26,29 @@ export interface DiskSpaceHost {
 const snapshotsPerDisk = 3;
 /** A key takes at least this much more in memory than in a snapshot. */
 const memoryOnlyBytes = 112;
-/** What happens when fewer segments than these would fit beside the next snapshot. */
+/**
+ * Thresholds for each action, as the number of WAL segments that still fit beside the next
+ * snapshot.
+ */
 const segmentsLeft = { reclaim: 6, logWaits: 3, full: 1 } as const;
 /** Other programs may fill the disk of an idle member. */
 const measureMs = 5_000;
 /** A file system may report the space of a deleted file late. */
 const fullAfterTicks = 3;
-/** Within this time after a start, a member has heard from all that are up. */
+/** By this long after startup, a member has heard from every running peer. */
 const meetingMs = 60_000;
-/** The other members are told at once when the limit of the disk has changed by this part. */
+/** Peers are notified immediately when the disk's limit changes by this fraction. */
 const toldPart = 1 / 16;
 
-/** What makes room: to delete what the newest snapshot covers, or to save a newer snapshot. */
+/**
+ * How to free disk space: delete the files that the newest snapshot covers, or save a new snapshot.
+ */
 type Remedy = 'none' | 'inProgress' | 'removeOlder' | 'saveSnapshot';
 
 /**
- * Keeps the files of a member within its disk. As room gets short, the spare snapshot and its log
- * go, and then the log waits for a snapshot. History is compacted only for the disks of a majority,
- * so a member that alone lacks room goes on until its disk takes no more writes.
+ * Keeps a member's files from filling its disk. As space runs low, the older snapshot and its log
+ * are deleted, and then the WAL waits for a new snapshot. History is compacted only if a majority
+ * is low on space, so a single such member continues until its disk is full.
  */
 export class DiskSpace {
   readonly #host: DiskSpaceHost;
@@ -75,7 +80,7 @@ export class DiskSpace {
     return this.#room.freeBytes;
   }
 
-  /** True if no compaction would make enough room. */
+  /** True if compaction could not free enough space. */
   get isFull(): boolean {
     return this.#fullTicks >= fullAfterTicks;
   }
@@ -84,7 +89,7 @@ export class DiskSpace {
     return this.#fullTicks;
   }
 
-  /** True if the state must not grow before it is compacted or the disk has more room. */
+  /** True if the state must not grow until it is compacted or more disk space is available. */
   get isExceeded(): boolean {
     if (this.#snapshotBytes < this.snapshotBytesMax) return false;
     return this.#fullTicks > 0 || this.#snapshotBytes >= majorityBytes(this.limits);
@@ -99,7 +104,10 @@ export class DiskSpace {
     }));
   }
 
-  /** A voter that has never told its disk and does not answer is no part of a healthy majority. */
+  /**
+   * An unreachable voter that has never reported its disk size doesn't count toward a healthy
+   * majority.
+   */
   #isAbsent(memberId: MemberId): boolean {
     const { options, links } = this.#host;
     const peer = links.peer(memberId);
@@ -107,20 +115,25 @@ export class DiskSpace {
     return isUnknown && this.#ticks * options.tickMs >= meetingMs;
   }
 
-  /** A disk of unknown size is no reason to discard history. Members of version 1.2 compact for their own. */
+  /**
+   * An unknown disk size is no reason to discard history. Version 1.2 members trigger compaction
+   * for their own disks.
+   */
   #limitOf(memberId: MemberId): number {
     const { options, links } = this.#host;
     if (memberId === options.memberId) return this.snapshotBytesMax;
     return links.peer(memberId)?.diskBytes ?? Infinity;
   }
 
-  /** True if the leader is of a version before 1.3, which does not know the disks of the others. */
+  /** True if the leader is older than version 1.3, and so doesn't know its peers' disk sizes. */
   get isUnknownToLeader(): boolean {
     const leader = this.#host.links.peer(this.#host.raft.leader);
     return leader?.isUp === true && leader.diskBytes === undefined;
   }
 
-  /** Returns true if the disk of a member lacks room for a state for which the cluster has room. */
+  /**
+   * Returns true if the state is within the cluster's limit but too large for the member's disk.
+   */
   isTooSmall(memberId: MemberId): boolean {
     const bytes = this.#snapshotBytes;
     return bytes >= this.#limitOf(memberId) && bytes < majorityBytes(this.limits);
@@ -132,8 +145,8 @@ export class DiskSpace {
   }
 
   /**
-   * What the existing keys leave for history on the disks of a majority. History may take half of it.
-   * Infinity if they leave nothing, because history is not given up for disks that are full without it.
+   * Bytes that live keys leave free on a majority's disks. History may use half. Infinity if
+   * nothing is left, because discarding history doesn't help disks that are full without it.
    */
   get roomBytes(): number {
     const bytes = majorityBytes(this.limits) - this.#lastingBytes;
@@ -141,7 +154,7 @@ export class DiskSpace {
     return Math.max(0, bytes - 2 * this.#host.machine.store.repeatedKeyBytes);
   }
 
-  /** A snapshot from the leader must wait for this, because it may need the room. */
+  /** A snapshot from the leader must wait for the removal, because it may need the space. */
   get isRemoving(): boolean {
     return this.#isRemoving;
   }
@@ -207,7 +220,7 @@ export class DiskSpace {
     return this.#host.machine.store.keys * memoryOnlyBytes;
   }
 
-  /** At least the size that a snapshot would have now. */
+  /** An upper bound on the size of a snapshot taken now. */
   get #snapshotBytes(): number {
     const { stateBytes, store } = this.#host.machine;
     return stateBytes + store.repeatedKeyBytes - this.#memoryOnlyBytes;
@@ -227,7 +240,7 @@ export class DiskSpace {
     return machine.store.liveBytes + machine.leases.bytes - this.#memoryOnlyBytes;
   }
 
-  /** Returns whether the rest of the next snapshot leaves room for so many segments. */
+  /** Returns whether this many segments fit beside the unwritten part of the next snapshot. */
   #leaves(segments: number): boolean {
     const rest = Math.max(0, this.#snapshotBytes - this.#host.snapshots.writtenBytes);
     return this.#room.freeBytes - rest >= segments * this.#room.segmentBytes;

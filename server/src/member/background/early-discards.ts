@@ -1,15 +1,15 @@
 import type { MemberId } from '@lockstep/client/protocol';
 
-/** `status` mentions a discard for this time. */
+/** How long `status` keeps reporting a discard. */
 const shownSeconds = 24 * 60 * 60;
 
-/** What a majority of the voters lacks. */
+/** The resource that a majority of the voters is short of. */
 export interface Shortage {
   readonly of: 'disk' | 'quota';
   readonly memberIds: readonly MemberId[];
 }
 
-/** Remembers that this member has made the cluster discard history before its time. */
+/** Records when this member made the cluster discard history before its retention ended. */
 export class EarlyDiscards {
   /** Number of discards since the start of this process. */
   count = 0;

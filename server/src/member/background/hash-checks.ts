@@ -19,8 +19,9 @@ interface Hashing {
 }
 
 /**
- * Detects members whose state differs. The leader proposes a hash check at intervals; each member that
- * applies it hashes its state as of that entry, one chunk per turn of the event loop, and reports the hash.
+ * Detects members whose state has diverged. The leader periodically proposes a hash check. Each
+ * member hashes its state as of that entry, one chunk per event loop iteration, and reports the
+ * result.
  */
 export class HashChecks {
   readonly #propose: (command: Command) => void;

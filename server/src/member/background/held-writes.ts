@@ -9,8 +9,8 @@ interface Held {
 }
 
 /**
- * Writes that wait, in order, while a compaction makes room on the disk. Clients would send refused
- * writes again and again, and so slow down that compaction.
+ * Queues writes while a compaction frees disk space. If they were rejected instead, client retries
+ * would slow the compaction down.
  */
 export class HeldWrites {
   readonly #held: Held[] = [];

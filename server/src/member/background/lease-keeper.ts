@@ -16,23 +16,23 @@ const checkpointsPerEntry = 1_000;
 const renewalsPerEntry = 5_000;
 /** Limit of renewals that wait for the next tick or for their log entry. */
 const renewalsWaitingMax = 200_000;
-/** Starting to count this many leases takes a few milliseconds. */
+/** Starting the countdown for this many leases takes a few milliseconds. */
 const startedPerStep = 1_000;
 
 /**
- * Counts down the leases. Every member counts ticks from the moment it applies a grant or a renewal, and the
- * leader proposes the expiries. A new leader continues with its own count, and a member that lags never
- * expires a lease early.
+ * Counts down the leases. Every member counts ticks from the moment it applies a grant or renewal,
+ * and the leader proposes the expirations. A new leader continues with its own count, and a lagging
+ * member never expires a lease early.
  *
- * The renewals of a tick share one log entry, but the first renewal after a tick without any is proposed at
- * once.
+ * Renewals within a tick share one log entry, but the first after an idle tick is proposed
+ * immediately.
  */
 export class LeaseKeeper {
   readonly #propose: Propose;
   readonly #ticksPerSecond: number;
   #table: LeaseTable;
   #clock: LeaseClock;
-  /** Starts the count of an existing lease in each step. */
+  /** Each step starts the countdown for one existing lease. */
   #starting: Iterator<void>;
   /** Renewals for the next log entry, by lease. */
   #next = new Map<LeaseId, Renewed[]>();

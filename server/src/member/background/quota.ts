@@ -20,7 +20,10 @@ export interface QuotaState {
 /** The alarm is cleared below the quota, so that it does not toggle with every write. */
 export const clearedAt = 0.9;
 const warnedAt = 0.8;
-/** The part of the quota for the leases of one user, who may have no permission to write keys. */
+/**
+ * The share of the quota that one user's leases may take, since even a user without write
+ * permission can create them.
+ */
 const leasesOfUserMax = 0.25;
 
 /** The limit of the state: the largest quota that a majority of the voters has. */
@@ -49,12 +52,18 @@ export class Quota {
     return this.#limits;
   }
 
-  /** The quota for which history is discarded. With two voters it is the larger one, although the smaller stops writes. */
+  /**
+   * The quota that triggers discarding history. With two voters it is the larger one, although the
+   * smaller one stops writes.
+   */
   get historyBytes(): number {
     return majorityBytes(this.#limits);
   }
 
-  /** Takes over what the voters have reported. One that has reported nothing counts as the largest. */
+  /**
+   * Refreshes the quotas that the voters reported. A voter that hasn't reported is assumed to have
+   * the largest.
+   */
   update(): void {
     const { options, raft } = this.#host;
     const own = { memberId: options.memberId, bytes: options.quotaBytes };
@@ -78,7 +87,7 @@ export class Quota {
     return stateBytes <= clearedAt * this.bytes ? 'clear' : undefined;
   }
 
-  /** Returns true if the quota of a learner is below a state for which the cluster has room. */
+  /** Returns true if the state is within the cluster's quota but exceeds the learner's. */
   isTooSmall(learner: MemberId, stateBytes: number): boolean {
     const bytes = this.#reportedBy(learner);
     return bytes < this.bytes && bytes <= stateBytes;
@@ -128,8 +137,8 @@ export class Quota {
   }
 
   /**
-   * Returns true if a proposal must be refused at once. The alarm refuses writes only after it is applied;
-   * until then, proposals in flight could exceed the quota.
+   * Returns true if a proposal must be rejected immediately. The alarm takes effect only once
+   * applied, and until then in-flight proposals could exceed the quota.
    */
   refuses(needsRoom: boolean, stateBytes: number): boolean {
     return needsRoom && stateBytes >= this.bytes;

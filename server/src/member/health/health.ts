@@ -54,7 +54,10 @@ export class Health {
     return disk.isFull && disk.isTooSmall(options.memberId) ? 'disk_full' : undefined;
   }
 
-  /** If true, an open watch would wrongly suggest that nothing has changed. While no member can write, nothing does. */
+  /**
+   * True if an open watch would wrongly suggest that nothing has changed. False while no member can
+   * write, since nothing can change.
+   */
   get mayMissChanges(): boolean {
     const { raft, links } = this.#member;
     if (!blocksProgress(this.reason) || raft.role === 'leader') return false;
@@ -63,7 +66,7 @@ export class Health {
     return this.#member.isAwaitingData || !isLeaderStuck;
   }
 
-  /** What the other members are told, so that they can name this one after its clients have left. */
+  /** The reason sent to peers, so that they can report this member after its clients have left. */
   get announced(): UnhealthyReason | undefined {
     return this.#announced;
   }

@@ -17,8 +17,9 @@ interface Host {
 }
 
 /**
- * Transfers leadership away from a sick leader. The successor must be known to be better off, because a transfer
- * blocks writes, and members with the same problem would pass leadership around forever.
+ * Transfers leadership away from an unhealthy leader. The successor must be known to be healthier,
+ * because a transfer blocks writes, and members with the same problem would pass leadership around
+ * forever.
  */
 export class StepDown {
   readonly #member: Host;
@@ -32,7 +33,7 @@ export class StepDown {
     this.#member = member;
   }
 
-  /** True if this leader is sick and no other member can take over. */
+  /** True if this leader is unhealthy and no other member can take over. */
   get isStuck(): boolean {
     return this.#ticksWithoutSuccessor >= this.#member.options.raft.electionTicks;
   }

@@ -22,7 +22,7 @@ export interface ClusterView {
   isUp(member: MemberId): boolean;
   /** Returns the highest log index that the member is known to have stored (Raft's matchIndex). */
   match(member: MemberId): number;
-  /** Returns true if the quota or the disk of a learner lacks room for the state. */
+  /** Returns true if the learner's quota or disk is too small for the state. */
   isTooSmall(learner: MemberId): boolean;
 }
 
@@ -121,7 +121,7 @@ export function promotionOf(view: ClusterView, memberId: MemberId): Decision {
   return keepsQuorum(voters, change, view.isUp) ? { change } : { refused: 'unhealthy_cluster' };
 }
 
-/** Returns true if the members that work are a quorum of the voters after the change. */
+/** Returns true if the working members still form a quorum after the change. */
 export function keepsQuorum(
   voters: readonly MemberId[],
   change: readonly MemberChange[],

@@ -92,7 +92,7 @@ export class MembershipChanges {
     this.#forward();
   }
 
-  /** Called in each turn, after the committed entries are applied. */
+  /** Called in each loop iteration, after the committed entries are applied. */
   step(): void {
     this.#checkEntry();
     const { raft } = this.#host;
@@ -127,7 +127,9 @@ export class MembershipChanges {
     return true;
   }
 
-  /** The link to a member that hangs stays up for some seconds, so only an answer is proof. */
+  /**
+   * The link to a hung member stays up for several seconds, so only a reply shows that it is alive.
+   */
   #hasQuorumAnswered({ pinged }: Waiting, change: readonly MemberChange[]): boolean {
     const { links, options, raft } = this.#host;
     const answered = new Set([options.memberId]);

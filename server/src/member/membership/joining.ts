@@ -33,14 +33,18 @@ export class Joining {
     links: Links,
     voters: readonly string[],
     self: { memberId: string; directoryId: string; hasPast: boolean },
-    /** True if the own member table contains this member: because it is a founding member, or after a lookup. */
+    /**
+     * True if the local member table lists this member, either as a founding member or after a
+     * lookup.
+     */
     isInOwnTable: () => boolean,
   ) {
     this.#links = links;
     this.#voters = voters;
     this.#self = self;
     this.#isInOwnTable = isInOwnTable;
-    // A member with a log has its votes on disk, and a sole member has asked before its start.
+    // A member with a log has its votes on disk, and a sole member has already probed for peers at
+    // startup.
     const isAlone = voters.length === 1 && voters[0] === self.memberId;
     if (self.hasPast || isAlone) this.#state = 'joined';
   }
@@ -91,7 +95,7 @@ export function unknownIdError(self: Presence): Error {
   );
 }
 
-/** Returns the error of a member that cannot go on, because a member with data has refused it. */
+/** Returns the error for a member that cannot continue because a member with data rejected it. */
 export function refusedError(
   self: Presence,
   other: Pick<Presence, 'name' | 'address'>,

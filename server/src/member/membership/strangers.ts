@@ -4,7 +4,7 @@ import type { Presence } from '../peers/frame.ts';
 import { askedMax, askPresence, type SurveyPorts } from './survey.ts';
 
 const askAgainMs = 2_000;
-/** A stranger is forgotten if no link to or from it was refused for this time. */
+/** A foreign peer is forgotten after this long without a rejected link to or from it. */
 const forgetMs = 10_000;
 
 interface Host {
@@ -19,8 +19,8 @@ interface Stranger {
 }
 
 /**
- * Follows the processes that do not belong to this store, but dial this member or answer at the
- * address of another member. A member with data only reports them.
+ * Tracks processes outside this cluster that dial this member or answer at another member's
+ * address. A member with data only reports them.
  */
 export class Strangers {
   readonly #ports: SurveyPorts;
@@ -32,7 +32,7 @@ export class Strangers {
     this.#host = host;
   }
 
-  /** Called for each link that was refused because of an id. */
+  /** Called for each link that was rejected because of an ID mismatch. */
   met(address: string): void {
     this.#forgetSilent();
     const askedAtMs = this.#ports.clock.monotonicMs();
@@ -49,7 +49,7 @@ export class Strangers {
     this.#byAddress.set(address, stranger);
   }
 
-  /** An empty member whose settings name only members that are gone finds its cluster in this way. */
+  /** This is how an empty member finds its cluster when all the peers in its settings are gone. */
   #leaveIfAwaited(other: Presence): void {
     const self = this.#host.presence();
     if (self.stage !== 'empty' || !awaits(other, self.address)) return;
@@ -57,7 +57,7 @@ export class Strangers {
     this.#host.fail(new ReplaceMemberError(sentence));
   }
 
-  /** Returns the strangers that have a leader, and so accept writes that this store lacks. */
+  /** Returns the foreign peers that have a leader, and so accept writes that this cluster lacks. */
   ofOtherStores(): Presence[] {
     this.#forgetSilent();
     return [...this.#byAddress.values()].flatMap(({ answer }) =>
@@ -87,13 +87,16 @@ export class Strangers {
   }
 }
 
-/** A founder that has lost its disk derives the same cluster id again, but not the same history. */
+/**
+ * A founding member that lost its disk derives the same cluster ID again, but a different history
+ * ID.
+ */
 function isOtherStore(one: Presence, other: Presence): boolean {
   if (one.clusterId !== other.clusterId) return true;
   return one.historyId !== '' && other.historyId !== '' && one.historyId !== other.historyId;
 }
 
-/** Returns true if the cluster of `other` can take in a new member at the address now. */
+/** Returns true if `other`'s cluster has a leader and is waiting for a new member at `address`. */
 export function awaits(other: Presence, address: string): boolean {
   return other.stage === 'led' && other.awaited.includes(address);
 }

@@ -3,7 +3,7 @@ import { DecodeError } from '../../core/base/codec.ts';
 import type { Cancel, Clock, PeerLink, PeerLinkHandler, PeerNetwork } from '../../ports.ts';
 import { decodeFrame, encodeFrame, type PeerFrame, type Presence } from '../peers/frame.ts';
 
-/** Any process can dial, so the number of addresses that a member asks in return is limited. */
+/** Any process can dial this member, so limit the number of addresses that it probes in return. */
 export const askedMax = 32;
 const answerMsMax = 2_000;
 
@@ -12,7 +12,7 @@ export interface SurveyPorts {
   readonly clock: Clock;
 }
 
-/** Asks one address. Calls `done` once, with undefined if no member answers in time. */
+/** Probes one address. Calls `done` once, with undefined if no member answers in time. */
 export function askPresence(
   { network, clock }: SurveyPorts,
   address: string,
@@ -40,7 +40,7 @@ export function askPresence(
 function answerIn(frame: PeerFrame | undefined, address: string): Presence | undefined {
   if (frame?.type === 'surveyReply') return { ...frame.self, address };
   if (frame?.type !== 'lookupReply') return undefined;
-  // Versions up to 1.1 take the question for a lookup, which they answer only with a leader.
+  // Versions up to 1.1 treat the probe as a lookup, which they answer only if they have a leader.
   const { clusterId, members } = frame;
   const name = members.find(({ peerAddress }) => peerAddress === address)?.name ?? '';
   const awaited = members.filter(({ isBound }) => !isBound).map(({ peerAddress }) => peerAddress);
@@ -61,16 +61,16 @@ function frameIn(bytes: Uint8Array): PeerFrame | undefined {
 export interface SurveyPlan {
   self(): Presence;
   readonly addresses: readonly string[];
-  /** For this time, the survey also asks each member that dials. With 0 it ignores dialers. */
+  /** How long to also probe members that dial in; 0 ignores them. */
   readonly listenMs: number;
   /** Returns true if the survey need not wait for further answers. */
   settles(other: Presence): boolean;
 }
 
 /**
- * The survey of a process that has not started its member yet. The process answers other surveys
- * until the member takes over the port. A question contains the presence of its sender, so of two
- * processes that start together, at least one hears of the other.
+ * Probes peer addresses before the member starts, and answers other surveys until the member takes
+ * over the port. Each probe describes its sender, so if two processes start together, at least one
+ * learns of the other.
  */
 export class Survey {
   readonly #ports: SurveyPorts;

@@ -19,7 +19,7 @@ function leader() {
       },
     },
   );
-  /** Returns what is sent at once. */
+  /** Returns the messages that are sent immediately. */
   const post = (type: Message['type'], to = 'b') => {
     notices.post({ type, to } as Message);
     return sent.splice(0);
@@ -35,7 +35,7 @@ function leader() {
   return { notices, post, pass, writeTwice };
 }
 
-test('the notice of a write after a pause is sent at once', () => {
+test("the notice for a write after an idle period is sent immediately", () => {
   const { post, pass } = leader();
   for (let write = 0; write < 3; write++) {
     post('appendRequest');
@@ -55,7 +55,7 @@ test('during steady writes a notice is sent before the next message, or else aft
   assert.deepEqual(post('commitNotice'), ['commitNotice to b']);
 });
 
-test('a follower whose clients have lately written or read gets its notices at once', () => {
+test("a follower with recent client writes or reads gets its notices immediately", () => {
   for (const type of ['forwardedProposal', 'readIndexRequest'] as const) {
     const { notices, post, pass, writeTwice } = leader();
     notices.received({ type, from: 'b' } as Message);

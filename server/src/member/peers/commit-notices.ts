@@ -2,19 +2,22 @@ import type { Message } from '../../core/raft/message.ts';
 import type { Cancel, Clock } from '../../ports.ts';
 import type { Links } from './links.ts';
 
-/** The longest delay of a notice, and so of the watches at a follower. */
+/** The longest that a notice, and therefore a follower's watch events, can be delayed. */
 export const holdMs = 2;
-/** For so long after a write or a linearizable read at a follower, its notices are not delayed. */
+/**
+ * A follower's notices are not delayed for this long after it handles a write or linearizable read.
+ */
 const activeMs = 1_000;
 
 /**
- * Sends the Raft messages of a member, and saves the commit notices that nobody waits for. If one client writes without a pause,
- * the next append follows each notice within a fraction of a millisecond. Sent together, they wake a follower once instead of twice.
+ * Sends a member's Raft messages, briefly delaying commit notices that nobody is waiting for. When
+ * a client writes continuously, the next append follows each notice within a fraction of a
+ * millisecond. Sending them together wakes the follower once instead of twice.
  */
 export class CommitNotices {
   readonly #links: Pick<Links, 'post' | 'flush'>;
   readonly #clock: Pick<Clock, 'monotonicMs' | 'every'>;
-  /** When each follower has last asked for something on behalf of a client. */
+  /** When each follower last sent a request on behalf of a client. */
   readonly #activeAtMs = new Map<string, number>();
   #held: Message[] = [];
   #noticeAtMs = Number.NEGATIVE_INFINITY;

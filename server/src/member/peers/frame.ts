@@ -42,17 +42,17 @@ export interface LookedUpMember extends Omit<MemberRecord, 'promotion' | 'direct
 }
 
 /**
- * How far a member has come.
+ * A member's lifecycle stage.
  * - `empty`: it has no data.
  * - `restored`: it was restored or recovered, and has not served yet.
- * - `starting`: it has data, and its process has not seen a leader yet.
- * - `leaderless`: its process has lost its leader.
+ * - `starting`: it has data, but has not seen a leader since it started.
+ * - `leaderless`: it has lost its leader.
  * - `led`: it has a leader.
  */
 export type Stage = (typeof stages)[number];
 const stages = ['empty', 'restored', 'starting', 'leaderless', 'led'] as const;
 
-/** What a process tells about itself to a process that may belong to another cluster. */
+/** How a process describes itself to a peer that may belong to another cluster. */
 export interface Presence {
   readonly name: string;
   readonly address: string;
@@ -85,17 +85,17 @@ export type PeerFrame =
       /** True if the refusing member has no log entry either, so that its own configuration may be the wrong one. */
       readonly fresh: boolean;
     }
-  /** Sent by the dialer at intervals to detect a dead link, with the number of requests to this member. */
+  /** Sent periodically by the dialer to detect a dead link. Carries the sender's request counts. */
   | { readonly type: 'ping'; readonly requests: RequestTotals | undefined }
   /**
-   * With the time and the disk of the sender, as `welcome`. Members of version 1.0 neither send nor read them.
-   * Also sent without a ping when the disk or the health has changed.
+   * Carries the sender's time and disk limit, like `welcome`. Version 1.0 neither sends nor reads
+   * them. Also sent unprompted when the disk limit or health changes.
    */
   | {
       readonly type: 'pong';
       readonly wallMs?: number;
       readonly diskBytes?: number;
-      /** Why the sender cannot do its job. Sent only after `diskBytes`, and since version 1.5. */
+      /** Why the sender is unhealthy. Sent only after `diskBytes`, and since version 1.5. */
       readonly unhealthy?: string | undefined;
     }
   /**
@@ -121,7 +121,7 @@ export type PeerFrame =
       readonly clusterId: string;
       readonly members: readonly LookedUpMember[];
     }
-  /** Sent instead of a hello, and answered at once. */
+  /** Sent instead of a hello, and answered immediately. */
   | { readonly type: 'survey'; readonly self: Presence }
   | { readonly type: 'surveyReply'; readonly self: Presence }
   /** A membership change forwarded to the leader, and the outcome. */

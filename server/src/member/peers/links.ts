@@ -21,7 +21,7 @@ export interface LinksEvents {
   timeTold(peer: Peer, wallMs: number): void;
   introduce(): Introduction;
   presence(): Presence;
-  /** Called when a link to or from a process with the data of another store was refused. */
+  /** Called when a link to or from a process with another cluster's data was rejected. */
   metStranger(address: string): void;
   members(): MemberTable;
   appliedIndex(): number;
@@ -58,7 +58,7 @@ export class Links {
   readonly #events: LinksEvents;
   readonly #peers = new Map<string, Peer>();
   readonly #incoming = new Set<IncomingLink>();
-  /** Returns the requests to this member, which the other members receive with each ping. */
+  /** Returns this member's request counts, which are sent to its peers with each ping. */
   requestTotals: (() => RequestTotals) | undefined;
   /** Dialers outside the member table; at most `incomingLinksMax`. */
   readonly #unknownDialers = new Set<string>();
@@ -185,7 +185,8 @@ export class Links {
 
   #noteStranger(address: string, refusal: Refusal | undefined, other: { fresh: boolean }): void {
     const isForeign = refusal?.kind === 'cluster' || refusal?.kind === 'wiped';
-    // The ids that an empty founder derives from its settings may all have been replaced.
+    // The member IDs that an empty founding member derives from its settings may all have been
+    // replaced.
     const isOutdated = refusal?.kind === 'member' && this.#events.presence().stage === 'empty';
     if ((isForeign || isOutdated) && !other.fresh) this.#events.metStranger(address);
   }
@@ -304,7 +305,10 @@ export class Links {
     }
   }
 
-  /** Returns true if a member has closed its link to this one, and takes no new one: its process has probably ended. */
+  /**
+   * Returns true if a member has closed its link and refuses new ones, so its process has probably
+   * exited.
+   */
   isGone(memberId: string): boolean {
     return this.peer(memberId)?.hasFailedDial === true && !this.hasLinkFrom(memberId);
   }
@@ -323,7 +327,7 @@ export class Links {
     return [...this.#peers.values()].filter(({ isUp, address }) => !isUp && address !== '');
   }
 
-  /** Returns a sentence for each unreachable peer. */
+  /** Returns a message for each unreachable peer. */
   problems(): string[] {
     const problems: string[] = [];
     for (const peer of this.down()) {

@@ -7,7 +7,7 @@ import type { Entry, SnapshotMeta } from '../../core/raft/types.ts';
 /** Takes eight thousand years to reach at a thousand elections per second. */
 const farTerm = 2 ** 48;
 /**
- * Higher than `farTerm`, because an unknown dialer may have raised the term of the members to `farTerm`.
+ * Higher than `termMax`, because an unknown dialer may have raised the members' term that far.
  * Numbers are exact up to twice this limit.
  */
 const farTermOfMembers = 2 ** 52;

@@ -38,7 +38,7 @@ export interface PeerEvents {
   down(peer: Peer): void;
   /** Called when a link has closed before the other member accepted it. */
   dialFailed(peer: Peer): void;
-  /** Called once if the link has been down for long. */
+  /** Called once when the link has been down for a long time. */
   unreachable(peer: Peer): void;
   /** Called with the reply to a frame that was sent on this link. */
   answer(peer: Peer, frame: PeerFrame): void;
@@ -77,9 +77,11 @@ export class Peer {
   hasFailedDial = false;
   /** The quota that the member last reported. Outlasts the link, because the member may return. */
   quotaBytes: number | undefined;
-  /** The same for the largest snapshot that its disk allows. */
+  /**
+   * The largest snapshot that the member's disk allows, as last reported. Also outlasts the link.
+   */
   diskBytes: number | undefined;
-  /** Why the member says that it cannot do its job. Unknown while the link is down. */
+  /** The member's reported reason for being unhealthy. Unknown while the link is down. */
   unhealthy: string | undefined;
 
   constructor(id: string, network: PeerNetwork, events: PeerEvents) {
@@ -155,7 +157,7 @@ export class Peer {
     this.#pingedAtMs = undefined;
   }
 
-  /** A time that was long under way would make the clock of the other member look slow. */
+  /** A timestamp delayed in transit would make the peer's clock look slow. */
   #timeTold(wallMs: number | undefined, askedAtMs: number): void {
     if (wallMs !== undefined && this.#events.monotonicMs() - askedAtMs < 2_000)
       this.#events.timeTold(this, wallMs);
@@ -262,13 +264,16 @@ export class Peer {
     this.#closed(link, reason);
   }
 
-  /** Queues a Raft message until the end of the turn. Drops the message if the link is down or its queue is full. */
+  /**
+   * Queues a Raft message until the end of the loop iteration. Drops it if the link is down or its
+   * queue is full.
+   */
   post(message: Message): void {
     if (this.#state === 'up') this.#messages.push(message);
     else this.traffic.sendFailures++;
   }
 
-  /** Sends the messages that were queued in this turn. */
+  /** Sends the messages queued during this loop iteration. */
   flush(): void {
     if (this.#messages.length === 0) return;
     const messages = this.#messages;

@@ -9,7 +9,7 @@ export class PeerTraffic {
   sentBytes = 0;
   receivedBytes = 0;
   sendFailures = 0;
-  /** The requests to the other member. */
+  /** The request counts that the other member last reported. */
   requests: RequestTotals | undefined;
   readonly roundTrip = new Histogram(roundTripSeconds);
 }

@@ -6,7 +6,7 @@ import { backupPadding } from '../../storage/snapshots/snapshot-format.ts';
 import type { SnapshotStream, Stamp } from '../../store.ts';
 import type { Member } from '../member.ts';
 
-/** Each open backup prevents memory from being freed that was overwritten and compacted since the backup started. */
+/** Each open backup pins the data that has been overwritten and compacted since it started. */
 const openMax = 8;
 
 export class Backups {

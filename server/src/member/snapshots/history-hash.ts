@@ -7,10 +7,10 @@ import type { KeyValue } from '../../core/model.ts';
 import type { StoreView } from '../../core/mvcc/view.ts';
 import type { Member } from '../member.ts';
 
-/** Limits of one turn: key versions, and bytes of their values. */
+/** Limits per event loop iteration: the number of key versions, and the size of their values. */
 const pairsPerTurn = 500;
 const bytesPerTurn = 256 * 1024;
-/** Members of all builds hash the fields that keys have had since this cluster version. */
+/** All builds hash only the fields that existed at this cluster version. */
 const hashedVersion = 1;
 
 /** Returns the hash of a view up to `revision`, computed in slices. Releases the view. */

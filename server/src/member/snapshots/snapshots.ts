@@ -167,7 +167,7 @@ export class Snapshots {
     this.#events.wake();
   }
 
-  /** Does one slice of saving, sending and receiving. Returns true if more can be done at once. */
+  /** Does one slice of saving, sending and receiving. Returns true if more work is ready. */
   step(): boolean {
     let more = this.#restoreChunk();
     for (const sender of this.#senders.values()) more = sender.step() || more;
@@ -280,7 +280,10 @@ export class Snapshots {
     receiving.chunks.push(frame.chunk);
   }
 
-  /** Restores one chunk per turn: a single read from the socket can return many. Returns true if more can follow. */
+  /**
+   * Restores one chunk per loop iteration, since one socket read can return many. Returns true if
+   * more can follow.
+   */
   #restoreChunk(): boolean {
     const receiving = this.#receiving;
     const chunk = receiving?.chunks[receiving.restored];
@@ -327,8 +330,8 @@ export class Snapshots {
   }
 
   /**
-   * Installs the received snapshot. Returns the new state machine at once, and calls `durable` when the
-   * snapshot is on disk.
+   * Installs the received snapshot. Returns the new state machine immediately, and calls `durable`
+   * when the snapshot is on disk.
    */
   install(index: number, durable: () => void): Machine {
     const received = this.#received;
@@ -407,7 +410,10 @@ class SnapshotSender {
     peer.send({ type: 'snapshotBegin', term: source.term, meta: source.meta });
   }
 
-  /** Sends one chunk if the queue of the link is short enough. Returns true if the next chunk can follow at once. */
+  /**
+   * Sends one chunk if the link's queue is short enough. Returns true if the next can follow
+   * immediately.
+   */
   step(): boolean {
     if (this.#ended || this.#peer.queuedBytes() > queuedBytesMax) return false;
     const next = this.#chunks.next();

@@ -178,7 +178,7 @@ function saltOf(view: AuthView, name: string): string | undefined {
   return view.user(name)?.passwordHash.slice(7, 18);
 }
 
-/** With another secret than that of tokens, a ticket is no token, and is invalid for other purposes. */
+/** A separate secret means that a ticket cannot be used as a token or for another purpose. */
 function ticketSecret({ secret }: AuthView, purpose: string): string {
   return `${secret} ${purpose}`;
 }

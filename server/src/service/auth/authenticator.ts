@@ -18,7 +18,7 @@ export interface Login {
   readonly expiresInMs: number;
 }
 
-/** Creates what a store keeps instead of passwords, and to sign tokens. */
+/** Creates password hashes and token-signing secrets. */
 export interface UserSecrets {
   /** Returns the hash of a new password. @throws TableError (rejects) `invalid_params`, `too_many_requests`. */
   hash(password: string): Promise<string>;

@@ -2,9 +2,9 @@ import { limits, TableError } from '@lockstep/client/protocol';
 import type { Credentials } from '../../ports.ts';
 import type { AuthUser } from '../../store.ts';
 
-/** Limit of the results that are kept for each outcome. They avoid a bcrypt check for each request. */
+/** How many results are cached per outcome, to avoid running bcrypt for every request. */
 const keptMax = 1_000;
-/** Unknown users share a turn, so that their number does not delay others. */
+/** Unknown users share one queue, so that many of them cannot delay other users. */
 const unknownUsers = '';
 /** Compared for unknown users, so that the response time does not reveal whether a user exists. */
 const dummyHash = '$2b$10$hJLTR4XZCscpqvcJqPr7H.cZ6488cUa0RQR2QgREX8EXYbAJLGM6a';
@@ -42,7 +42,7 @@ export class PasswordChecks {
     return this.#credentials.hash(password);
   }
 
-  /** Returns the result of an earlier check; undefined if none is kept. */
+  /** Returns the cached result of an earlier check, if any. */
   #kept(fingerprint: string, hash: string): boolean | undefined {
     if (this.#correct.has(fingerprint, hash)) return true;
     return this.#wrong.has(fingerprint, hash) ? false : undefined;
@@ -76,11 +76,12 @@ interface Waiting {
 }
 
 /**
- * Checks one password at a time, in turn for each user name, and the latest request of a name first. So a caller who
- * guesses passwords, or a service with an old one, delays the logins of other users by one check at most.
+ * Checks one password at a time, round-robin by user name and newest first within a name. A caller
+ * guessing passwords, or a service with a stale one, therefore delays other users' logins by at
+ * most one check.
  */
 class PasswordQueue {
-  /** The name whose turn is next is first. */
+  /** Ordered by which name is served next. */
   readonly #waiting = new Map<string, Waiting[]>();
   #size = 0;
   #isRunning = false;
@@ -114,7 +115,7 @@ class PasswordQueue {
     const latest = ofName.pop();
     if (ofName.length > 0) this.#waiting.set(name, ofName);
     this.#size--;
-    // Keeps requests that arrive before the next one continues behind it.
+    // Set now, so that new requests cannot overtake the one that is about to resume.
     this.#isRunning = true;
     latest?.start();
   }

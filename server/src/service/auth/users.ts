@@ -1,4 +1,4 @@
-/** Completes the requests of administrators for a store that keeps the users itself. */
+/** Validates and completes admin requests for a store that manages its own users. */
 import { limits, TableError } from '@lockstep/client/protocol';
 import type { NewPassword, RequestOf } from '../../store.ts';
 import { checkRange } from '../checks.ts';

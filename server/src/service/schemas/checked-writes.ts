@@ -13,11 +13,11 @@ import type { Caller } from '../caller.ts';
 import { readOutcome } from './outcome.ts';
 import { type AsyncSchemaValidator, checkJob, type SchemaJob } from './schema-job.ts';
 
-/** Writes that wait for their check at one member. The first write of a folder has more room. */
+/** Writes that may await validation per member. A folder's first write gets a higher limit. */
 const waitingMax = 1_000;
 /** A write that has waited longer is refused, because its client may have given up. */
 const waitMsMax = 3_000;
-/** The same for one that was checked. */
+/** The same deadline for a write that has already been validated. */
 const checkedMsMax = 10_000;
 /** Limit of attempts while other members write the same keys. */
 const triesMax = 16;
@@ -33,14 +33,17 @@ export function needsCheck(error: unknown): boolean {
 }
 
 /**
- * Runs the writes that the state machine has refused because they need the check of a schema. So other writes cost nothing,
- * and a member that has not applied a new schema yet cannot miss it.
+ * Runs writes that the state machine rejected because they need schema validation. This way other
+ * writes pay nothing, and a member that has not yet applied a new schema cannot skip it.
  */
 export class CheckedWrites {
   readonly #store: Store;
   readonly #monotonicMs: () => number;
   #validator: AsyncSchemaValidator | undefined;
-  /** The last write of each outermost folder. They run one after the other: each would make the check of the others old. */
+  /**
+   * The last write to each outermost folder. Writes run serially, because each would make the
+   * others' validation stale.
+   */
   readonly #last = new Map<string, Promise<unknown>>();
   /** Writes find their folders one after the other, so that they stay in order. */
   #lastLookup: Promise<unknown> = Promise.resolve();
@@ -123,7 +126,7 @@ async function outermostFolder(store: Store, write: TxnOperation): Promise<strin
   return [...prefixesToCheck(operations, described)].sort()[0] ?? '';
 }
 
-/** A caller knows the keys that it may read, and those that it writes. */
+/** Errors may mention only keys that the caller may read or is writing. */
 function knownTo({ permits }: Caller, { written }: SchemaJob): (subject: string) => boolean {
   return (subject) => {
     const key = bytesFromText(subject) as ByteString;

@@ -1,4 +1,4 @@
-/** Limits the CPU time of functions that only wall time can interrupt. */
+/** Limits the CPU time of functions that can only be interrupted by a wall-clock timeout. */
 import { readFileSync } from 'node:fs';
 import { createContext, Script } from 'node:vm';
 

@@ -1,4 +1,4 @@
-/** Computes what a write would leave below the prefixes that have a schema. */
+/** Computes what the prefixes that have a schema would contain after a write. */
 
 import { type ByteString, limits, TableError, textFromBytes } from '@lockstep/client/protocol';
 import { spanAt, spanOf, unite } from '../../core/key-spans.ts';
@@ -17,11 +17,14 @@ import { type SchemaJob, tooLarge } from './schema-job.ts';
 export interface Outcome {
   /** The keys were read at this revision or later. */
   readonly revision: number;
-  /** Reads one at a time. */
+  /** Folders are read lazily, one at a time. */
   readonly folders: AsyncIterable<SchemaJob>;
 }
 
-/** The member has applied the refusal of the write, so its own keys are recent enough. */
+/**
+ * The member has already applied the rejected write's log entry, so its local state is recent
+ * enough.
+ */
 const local = { serializable: true } as const;
 
 /** @throws TableError (rejects) `schema_violation` for more schemas than a store can have. */

@@ -1,4 +1,4 @@
-/** The check of one folder against its schema, for members and for the command. */
+/** Validates one folder against its schema. Used by members and the CLI. */
 
 import { type ByteString, limits, shapeName, TableError } from '@lockstep/client/protocol';
 import { listed } from '@lockstep/editing';
@@ -7,7 +7,9 @@ import { printableText } from '@lockstep/editing/printable';
 export interface SchemaJob {
   readonly prefix: string;
   readonly schema: ByteString;
-  /** If not, keys that do not match it already are no reason to refuse a write of others. */
+  /**
+   * If false, keys that already violate the schema don't cause writes to other keys to be rejected.
+   */
   readonly isNewSchema: boolean;
   /** Before the write: the keys of the folder, and the shapes above it. */
   readonly values: ReadonlyMap<ByteString, ByteString>;

@@ -8,7 +8,7 @@ import { printableText } from '@lockstep/editing/printable';
 import { embeddedFile } from '../../io/embedded-files.ts';
 import type { AsyncSchemaValidator, SchemaJob, Verdict } from './schema-job.ts';
 
-/** A folder is slow from when one of its checks has taken this long, until one is quicker. */
+/** A folder counts as slow once a check takes this long, and until one finishes faster. */
 const slowMs = 500;
 
 interface WaitingJob {
@@ -17,8 +17,8 @@ interface WaitingJob {
 }
 
 /**
- * Judges one job of a slow folder and one of another folder at a time, so that slow folders wait
- * only for each other. The second thread starts when both kinds first meet.
+ * Validates one slow folder and one other folder at a time, so that slow folders delay only each
+ * other. The second thread starts when the two kinds first overlap.
  */
 export class SchemaThread implements AsyncSchemaValidator {
   readonly #threads = [new ValidatorThread(), new ValidatorThread()];
@@ -117,7 +117,10 @@ function startWorker(): Worker {
   return worker.on('error', () => {});
 }
 
-/** The flags of this process may not fit the thread. Only the sources need a flag, and their loader. */
+/**
+ * This process's flags may not suit the thread. A flag and a loader are needed only when running
+ * from source.
+ */
 function threadProgram(): { readonly code: string; readonly execArgv: string[] } {
   const embedded = embeddedFile('schema-thread.js');
   if (embedded !== undefined) return { code: embedded.toString(), execArgv: [] };

@@ -12,9 +12,9 @@ import {
 import { CpuBudget, type Outcome, ThisThread } from './cpu-budget.ts';
 import { type SchemaJob, type Verdict, valuesAfter } from './schema-job.ts';
 
-/** The length of all schemas that stay compiled. Each counts as a kibibyte more. */
+/** Limits the total length of cached compiled schemas, counting an extra 1 KiB for each. */
 const compiledBytesMax = 4 * 1024 * 1024;
-/** Most checks end within this time. The others begin again, for as long as their CPU time lasts. */
+/** Most checks finish within this time. The rest are restarted with their remaining CPU budget. */
 const firstCheckMs = 250;
 
 class BusyError extends Error {}
@@ -53,7 +53,8 @@ export class SchemaValidator {
 
   #compile({ schema: text, prefix }: SchemaJob, name: string): Schema {
     const budget = new CpuBudget(this.#thread, limits.schemaCompileMsMax);
-    // No short first attempt: an interruption can leave the validators of the drafts half compiled.
+    // No short first attempt, because an interruption can leave the meta-schema validators half
+    // compiled.
     const schema = resultOf(
       budget.run(() => new Schema(arrayFromBytes(text), prefix), 1.25 * limits.schemaCompileMsMax),
       limits.schemaCompileMsMax,
@@ -80,7 +81,10 @@ function resultOf<Result>(outcome: Outcome<Result>, cpuMsMax: number, what: stri
 
 type Check = (values: SchemaJob['values'], reading?: Reading) => Problem[];
 
-/** A folder that matches its stored schema only with divided names goes on being checked so. */
+/**
+ * If a folder matches its stored schema only when names are split at "/", it continues to be
+ * validated that way.
+ */
 function judged(job: SchemaJob, check: Check): { problems: Problem[]; remarks: string[] } {
   const after = valuesAfter(job);
   const problems = check(after);

@@ -70,7 +70,7 @@ export class SnapshotFiles {
     return indexOf(this.#valid[0]);
   }
 
-  /** Returns whether a file has the state from before an index. */
+  /** Returns whether any snapshot file holds state from before `index`. */
   holdsBefore(index: number): boolean {
     return [...this.#valid, ...this.#invalid].some((name) => indexOf(name) < index);
   }

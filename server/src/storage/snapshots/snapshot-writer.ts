@@ -5,7 +5,10 @@ import type { StorageIdentity } from '../identity.ts';
 import { SnapshotEncoder } from './snapshot-encoder.ts';
 import { snapshotName } from './snapshot-format.ts';
 
-/** Size of a write. Each write is durable: one large sync at the end would delay those of the log. */
+/**
+ * Size of each write. Every write is synced, because one large sync at the end would delay the
+ * WAL's syncs.
+ */
 const writeBytes = 4 * 1024 * 1024;
 const firstCapacity = 4096;
 

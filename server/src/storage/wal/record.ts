@@ -44,7 +44,10 @@ export function checksumSeed(identity: StorageIdentity): number {
 
 export const batchRecordBytes = 40;
 const batchPayloadBytes = 16;
-/** Reused, because a new buffer for each write of the log takes longer than the rest of the record. */
+/**
+ * Reused, because allocating a buffer for each write takes longer than encoding the rest of the
+ * record.
+ */
 const batchPayload = new Uint8Array(batchPayloadBytes);
 const batchPayloadView = viewOf(batchPayload);
 

@@ -107,7 +107,7 @@ export class SegmentFiller {
       return;
     }
     file.write(written, zeros.subarray(0, slice), (error) => {
-      // Sync in parts, because one large sync would delay those of the log.
+      // Sync incrementally, because one large sync would delay the active segment's syncs.
       const syncs = (written / sliceBytes) % slicesPerSync === slicesPerSync - 1;
       if (error === undefined && syncs && !this.#closed) file.sync(continueFilling);
       else continueFilling(error);

@@ -49,7 +49,7 @@ export interface WalStart {
 const mebibyte = 1024 * 1024;
 export const segmentBytesDefault = 64 * mebibyte;
 const segmentBytesMin = 4096;
-/** The buckets of etcd: 1 ms to 8 s. */
+/** etcd's histogram buckets: 1 ms to 8 s. */
 const writeSeconds = doubling(0.001, 14);
 const probeBytes = 8;
 const sparesMax = 2;
@@ -108,7 +108,7 @@ export class Wal {
     return measureRoom(this.#disk, this.#segmentBytes);
   }
 
-  /** While this returns true, the log begins no new segment. {@link resume} makes it ask again. */
+  /** The log starts no new segment while this returns true. {@link resume} makes it check again. */
   waitsForRoom: () => boolean = () => false;
 
   resume(): void {
@@ -240,16 +240,16 @@ export class Wal {
     });
   }
 
-  /** Returns whether a file has an entry up to `index`, or will get one. */
+  /** Returns whether any segment contains, or is about to contain, an entry at or below `index`. */
   holds(index: number): boolean {
     const parts = [...this.#older, this.#active, ...this.#queue];
     return parts.some(({ indexMin }) => indexMin <= index);
   }
 
   /**
-   * Prepares the release of all entries up to `index`, for which the log continues in a new segment.
+   * Starts a new segment if needed, so that all entries up to `index` can be released.
    * @param ready called when that segment is durable, if the result is undefined.
-   * @returns the index that must be passed to {@link release}.
+   * @returns the index to pass to {@link release}.
    */
   closeUpTo(index: number, ready: () => void): number | undefined {
     const open = [this.#active, ...this.#queue];
@@ -422,7 +422,7 @@ export class Wal {
     this.#active.file.close();
     const { sequence: full, indexMin, indexMax } = this.#active;
     this.#older.push({ sequence: full, indexMin, indexMax });
-    // Entries after the last one were replaced, and no snapshot has to wait for them.
+    // Entries past the end of the log were overwritten, so no snapshot needs to cover them.
     for (const one of this.#older) one.indexMax = Math.min(one.indexMax, this.#written.index);
     this.#active = { sequence, indexMin: Infinity, indexMax: 0, file, size: file.size(), end: 0 };
     this.#filler.prepare(next + 1);

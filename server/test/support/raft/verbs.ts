@@ -185,7 +185,7 @@ const verbs: Readonly<Record<string, Verb>> = {
     host.input((raft) => raft.connected(member));
   },
 
-  // Disk and process. Writes finish at once, except while a disk is held.
+  // Disk and process. Writes finish immediately, except while a disk is held.
   hold: ({ world }, command) => {
     world.host(command.word('a member')).held = true;
   },
@@ -194,7 +194,7 @@ const verbs: Readonly<Record<string, Verb>> = {
     const host = world.host(command.word('a member'));
     host.persist(Number(command.maybeWord() ?? host.pending.length));
   },
-  /** Finishes all held writes; later ones finish at once. */
+  /** Finishes all held writes; later ones finish immediately. */
   release: ({ world }, command) => {
     const host = world.host(command.word('a member'));
     host.persist();

@@ -94,7 +94,7 @@ class Endurance {
       }
       rounds.push(...once.splice(0, 1).map((fault) => [fault]));
     }
-    // The report finds clients that do not go on, as long delays.
+    // Clients that don't resume show up in the report as long delays.
     const clientsGoOn = (): Promise<void> => sleep(random.below(calmMsMax));
     const scene = { deployment: this.#servers, random, note: () => {}, clientsGoOn };
     await inject(

@@ -177,7 +177,8 @@ export class ComparedWatches {
       request: { requestUnion: { case: 'progressRequest', value: {} } },
     };
     const [etcd, lockstep] = this.#streams(number);
-    // The progress request is sent last, because etcd 3.4 answers it at once, even if watches are behind.
+    // The progress request is sent last, because etcd 3.4 answers it immediately, even if watches
+    // are behind.
     const watches = [...this.#open.values()].filter(({ stream }) => stream === number);
     const notified = watches.filter(({ hasProgress }) => hasProgress);
     const isComplete = (): boolean =>

@@ -90,7 +90,7 @@ export const failingService: Scenario = {
   },
 };
 
-/** Ends the machine at once, without a write to its disk. */
+/** Halts the machine immediately, without writing to its disk. */
 const powerCut = 'echo b >/proc/sysrq-trigger';
 /** The programs between which the agent changes the files of GRUB. */
 const steps = ['grub-mkconfig', 'grub-script-check', 'sync'];

@@ -13,11 +13,14 @@ interface Voter {
 export interface LocalMember {
   /** The name of the voter on this host, if the store can do without it. */
   readonly name?: string | undefined;
-  /** Set if the store stops while this host reboots. */
+  /** Set if the store will be unavailable while this host reboots. */
   readonly warning?: string | undefined;
 }
 
-/** Looks for a voter of the store on this host. @throws any error of a call, except for a missing right. */
+/**
+ * Looks for a voting member on this host. @throws any client error, except for a missing
+ * permission.
+ */
 export async function findLocalMember(client: Client, signal: AbortSignal): Promise<LocalMember> {
   try {
     const members = await new Members(client).list({ signal, serializable: true });
@@ -61,7 +64,7 @@ export async function isLocalAddress(address: string): Promise<boolean> {
   const own = Object.values(networkInterfaces()).flatMap((all = []) =>
     all.map((one) => one.address),
   );
-  // The name of this host can be resolved here.
+  // A name that doesn't resolve here can't be this host's.
   const found = await lookup(host, { all: true }).catch(() => []);
   return found.some((one) => one.address.startsWith('127.') || own.includes(one.address));
 }

@@ -40,9 +40,10 @@ const never = new AbortController().signal;
 const sourceMsMax = 120_000;
 
 /**
- * Yields what an agent with these options would detect and do now. Runs the sources, checks and version commands.
- * Writes nothing to the store: an unused slot would block other hosts, and a registered host counts against the limits.
- * @throws HostRefusedError when the host would be refused, or any error of a call.
+ * Yields what an agent with these options would detect and do now. Runs the sources, checks and
+ * version commands. Writes nothing to the store: an unused slot would block other hosts, and a
+ * registered host counts against the limits.
+ * @throws HostRefusedError when the host would be refused, or any client error.
  */
 export async function* previewAgent(
   client: Client,
@@ -120,7 +121,7 @@ export async function* previewAgent(
     member,
     credential,
   };
-  // Request a reboot in any case, to show what would block it.
+  // Always request a reboot, to show what it would have to wait for.
   const reason = need.needed === 'yes' ? need.reason : 'dry run';
   const wish = { reason, isLast, ...next };
   yield slotFinding(await operator.preview({ facts, wish, obstacle, red }), need.needed === 'yes');
@@ -177,7 +178,7 @@ async function* hookFindings(host: LinuxHostOptions): AsyncGenerator<Finding, vo
   }
 }
 
-/** Looks for the program of a command that begins with a plain word. */
+/** Describes a command and, if it starts with a plain word, checks that the program exists. */
 async function runText(line: string, { env }: LinuxHostOptions): Promise<string> {
   const [, program] = /^\s*([\w./-]+)(\s|$)/.exec(line) ?? [];
   if (program === undefined) return `would run ${line}`;
@@ -188,7 +189,7 @@ async function runText(line: string, { env }: LinuxHostOptions): Promise<string>
     : `would run ${line}, which would fail: program "${program}" not found`;
 }
 
-/** @returns why the checks are red. */
+/** @returns why the checks are failing. */
 async function* policyFindings(
   operator: Operator,
   host: LinuxHost,
@@ -221,7 +222,7 @@ async function balancerFinding(
   pages: readonly string[],
   name: string,
 ): Promise<Finding> {
-  // Only the running agent can answer balancers.
+  // Only the running agent can respond to load balancer health checks.
   const host = new LinuxHost({ serves });
   host.setBalancers(pages, name);
   const found = await host.inRotation(never);

@@ -47,12 +47,12 @@ export class StateDirectory {
     }
   }
 
-  /** Returns false also if this user may not look into the directory. */
+  /** Also returns false if this user can't access the directory. */
   static hasSecret(directory: string): boolean {
     return existsSync(join(directory, secretFile));
   }
 
-  /** Returns the credential, if any, and the process id of a running agent. Read-only. */
+  /** Returns the credential, if any, and the process ID of a running agent. Read-only. */
   static async inspect(directory: string): Promise<{
     readonly credential: string | undefined;
     readonly runningPid: string | undefined;
@@ -113,7 +113,7 @@ async function readOrCreateSecret(directory: string): Promise<string> {
   const there = await readSecret(directory);
   if (there !== undefined) return there;
   const secret = randomBytes(32).toString('hex');
-  // After the loss of the secret, the store would refuse this host as another machine.
+  // If the secret were lost, this host would be rejected as a different machine.
   await writeSmallFile(join(directory, secretFile), `${secret}\n`);
   return secret;
 }

@@ -1,6 +1,7 @@
 /**
- * Answers the `agent-check` of HAProxy with a weight. The words `drain` and `ready` would overwrite a state that an operator
- * has set. HAProxy keeps the last weight while nothing answers, so a dead agent takes no host out of service.
+ * Responds to HAProxy's `agent-check` with a weight, because `drain` and `ready` would overwrite a
+ * state set by an operator. HAProxy keeps the last weight if it gets no response, so a dead agent
+ * doesn't take its host out of service.
  */
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
@@ -19,7 +20,7 @@ export interface AgentCheckOptions {
 }
 
 export const agentCheckPort = 2382;
-/** HAProxy asks every two seconds by default. */
+/** HAProxy probes every two seconds by default. */
 export const askedWithinMs = 30_000;
 const addressesMax = 1_000;
 const socketsMax = 1_000;
@@ -27,11 +28,11 @@ const closeMsMax = 5_000;
 
 interface ProbeSource {
   readonly askedAt: number;
-  /** The address of this host at which it asks. */
+  /** The local address that it probes. */
   readonly at: string;
-  /** A single connection may be a scan of ports. */
+  /** A single connection may just be a port scan. */
   readonly hasRepeated: boolean;
-  /** Whether it has got the present answer. */
+  /** Whether it has received the current state. */
   readonly isInformed: boolean;
 }
 
@@ -57,7 +58,7 @@ export class AgentCheck {
     const server = createServer((socket) => this.#answer(socket));
     server.maxConnections = socketsMax;
     await once(server.listen({ host, port, signal }), 'listening');
-    // A connection that cannot be accepted is repeated by its balancer.
+    // The load balancer will retry a connection that couldn't be accepted.
     server.on('error', () => {});
     // The address of a TCP server is always an AddressInfo.
     return (server.address() as AddressInfo).port;

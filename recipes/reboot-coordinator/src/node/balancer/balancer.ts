@@ -1,4 +1,7 @@
-/** What the agent knows of a balancer. `haproxy.ts` reads it, `health-port.ts` waits for it, and `guesses.ts` guesses it. */
+/**
+ * The agent's view of a load balancer. `haproxy.ts` reads its state, `health-port.ts` waits for it
+ * to react, and `inferred-haproxy.ts` infers it.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { CheckResult, OnWait, Rotation } from '../../agent/host.ts';
 import type { CheckContext } from '../host/checks.ts';
@@ -8,23 +11,29 @@ export interface Balancer {
   rotation(signal: AbortSignal, isDecisive: boolean): Promise<Rotation>;
   /** Fails if the balancer cannot use the service, which may be the fault of an update. */
   check?(context: CheckContext, isDrained: boolean): Promise<CheckResult>;
-  /** Returns why the balancer would not hear of a drain. */
+  /** Returns why the load balancer wouldn't notice a drain. */
   whyUndrainable(signal: AbortSignal): Promise<string | undefined>;
-  /** Waits until the balancer sends no new requests. Returns why it still may. */
+  /**
+   * Waits until the load balancer stops sending new requests. Returns the reason if that can't be
+   * confirmed.
+   */
   awaitDrain(signal: AbortSignal, onWait: OnWait): Promise<string | undefined>;
-  /** Waits until the balancer has heard that the drain is over. Returns why the undrain must be repeated. */
+  /**
+   * Waits until the load balancer notices that the drain is over. Returns a reason if the undrain
+   * must be retried.
+   */
   awaitReturn?(signal: AbortSignal): Promise<string | undefined>;
 }
 
 /** An open request, or a connection that may carry one. */
 export interface Work {
-  /** Stays the same while the work lasts. */
+  /** Stable for as long as the request is open. */
   readonly id: string;
-  /** What the work is, in the plural: `requests at web/web-1`. */
+  /** A description in the plural, such as `requests to web/web-1`. */
   readonly what: string;
 }
 
-/** Tests replace the clock. */
+/** A clock that tests can replace. */
 export interface Time {
   now(): number;
   /** Also resolves when the signal aborts. */
@@ -43,7 +52,7 @@ export interface Wait {
   readonly everyMs?: number;
 }
 
-/** Returns false if the time is over or the signal aborts first. */
+/** Returns false on timeout or if the signal aborts. */
 export async function until(
   isMet: () => boolean | Promise<boolean>,
   { time, withinMs, signal, everyMs = 500 }: Wait,

@@ -6,7 +6,7 @@ import { endianness } from 'node:os';
 import { join } from 'node:path';
 
 export interface Connection {
-  /** Differs between two connections that are open at the same time. */
+  /** Unique among the connections that are currently open. */
   readonly id: string;
   /** The address of the client. */
   readonly from: string;
@@ -18,7 +18,7 @@ interface TcpSocket extends Connection {
 }
 
 const listening = '0A';
-/** FIN_WAIT2, TIME_WAIT and CLOSE: the client has confirmed all that the service has sent. */
+/** FIN_WAIT2, TIME_WAIT and CLOSE: the client has acknowledged everything that the service sent. */
 const finishedStates = ['05', '06', '07'];
 
 /** Returns the open connections to these ports of this host. @throws Error if they cannot be listed. */
@@ -43,7 +43,7 @@ export async function containerConnections(
   balancers: readonly string[],
   proc = '/proc',
 ): Promise<Connection[]> {
-  // All programs of a container use its loopback addresses.
+  // Loopback connections inside a container come from its own processes.
   const remote = balancers.filter((address) => !isLoopback(address));
   const containers = remote.length === 0 ? [] : await otherNetworks(proc);
   // A process may end at any time.
@@ -55,7 +55,7 @@ export function isLoopback(address: string): boolean {
   return address.startsWith('127.') || address === '::1';
 }
 
-/** Returns an address of IPv4 as such, also if a socket of IPv6 has it. */
+/** Converts an IPv4-mapped IPv6 address to plain IPv4. */
 export function plainAddress(address: string): string {
   return address.replace(/^::ffff:(?=.*\.)/, '');
 }
@@ -66,13 +66,16 @@ function open(sockets: readonly TcpSocket[]): Connection[] {
     .map(({ id, from, port }) => ({ id, from, port }));
 }
 
-/** A container may also be a client of the balancer's host. */
+/**
+ * Keeps only inbound connections, because a container may also be a client of the load balancer's
+ * host.
+ */
 function acceptedIn(sockets: readonly TcpSocket[]): TcpSocket[] {
   const ports = new Set(sockets.filter(({ state }) => state === listening).map(({ port }) => port));
   return sockets.filter(({ port }) => ports.has(port));
 }
 
-/** Returns the folder of one process in each other network namespace. */
+/** Returns the `/proc` directory of one process from each of the other network namespaces. */
 async function otherNetworks(proc: string): Promise<string[]> {
   const networkOf = (name: string) => readlink(join(proc, name, 'ns/net')).catch(() => undefined);
   const ids = (await readdir(proc)).filter((name) => /^\d+$/.test(name));

@@ -1,11 +1,11 @@
-/** Waits for the work that a reboot would cut. */
+/** Waits for the open requests that a reboot would interrupt. */
 import type { OnWait } from '../../agent/host.ts';
 import { durationText } from '../../policy/duration-text.ts';
 import { namesText } from '../host/sentence.ts';
 import { type Time, until, type Work } from './balancer.ts';
 
 export interface WorkWatch {
-  /** @throws Error if the work cannot be listed. */
+  /** @throws Error if the requests cannot be listed. */
   readonly list: () => Promise<readonly Work[]>;
   readonly time: Time;
   readonly signal: AbortSignal;
@@ -15,8 +15,8 @@ export interface WorkWatch {
 const passingMs = 5_000;
 
 /**
- * Waits until no work is open.
- * @returns the ids of the endless work, which has been open all the time until the deadline.
+ * Waits until no requests are open.
+ * @returns the IDs of long-lived requests, which stayed open from the start until the deadline.
  */
 export async function awaitWork(
   { list, time, signal }: WorkWatch,
@@ -37,7 +37,7 @@ export async function awaitWork(
   return new Set(open.map(({ id }) => id).filter((id) => first.has(id)));
 }
 
-/** Returns undefined as soon as no other work is open than the endless. */
+/** Returns undefined as soon as only the long-lived requests remain open. */
 export async function whyInUse(
   { list, time, signal }: WorkWatch,
   endless: ReadonlySet<string>,

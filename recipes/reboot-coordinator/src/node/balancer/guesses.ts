@@ -1,7 +1,7 @@
 /**
- * Guesses what HAProxy does from the connections to this host, for a group without a statistics
- * page. A guess takes a server in `maint` for up, and a monitor for HAProxy. Add nothing here:
- * `haproxy.ts` knows these things.
+ * Infers HAProxy's state from the connections to this host, for groups without a stats page. It
+ * mistakes a server in `maint` for one that is up, and a monitoring tool for HAProxy. Don't extend
+ * it: `haproxy.ts` has the real state.
  */
 import { formatAddress } from '@lockstep/client/internal';
 import type { CheckResult, OnWait, Rotation } from '../../agent/host.ts';
@@ -11,7 +11,7 @@ import { type AgentCheck, askedWithinMs } from './agent-check.ts';
 import { type Balancer, type Time, until } from './balancer.ts';
 import { type Connection, isLoopback } from './connections.ts';
 
-/** Facts that outlast the agent and the boot. */
+/** Flags that survive agent restarts and reboots. */
 export interface Notes {
   has(name: string): boolean;
   keep(name: string, is: boolean): Promise<void>;
@@ -32,10 +32,10 @@ export interface GuessOptions {
 
 /** Whether balancers were sending requests before the last drain. */
 const requestsNote = 'had-requests';
-/** A request is seen only while it is open. */
+/** Sample often, because a request is only visible while it is open. */
 const glanceMs = 50;
 const trafficMs = 3_000;
-/** Several balancers may ask from one address. */
+/** Several load balancers may probe from the same address. */
 const settleMs = 3_000;
 
 export class Guesses implements Balancer {
@@ -43,7 +43,7 @@ export class Guesses implements Balancer {
   readonly #startedAt: number;
   readonly #askedNote: string;
   #hasHadBalancer = false;
-  /** Whether a balancer may have heard of the drain. */
+  /** Whether a load balancer may have noticed the drain. */
   #mayBeKnown: boolean;
   #hadRequests: boolean;
   /** Whether the undrain must see a request, because there were some before the update. */
@@ -62,13 +62,16 @@ export class Guesses implements Balancer {
     return this.#options.notes.keep(this.#askedNote, true);
   }
 
-  /** Fails if the balancers have stopped asking, as HAProxy does after `disable agent`. */
+  /** Fails if the agent checks have stopped, as they do after `disable agent` in HAProxy. */
   async rotation(): Promise<Rotation> {
     const why = await this.whyUndrainable();
     return why !== undefined && this.#hasHadBalancer ? { isGreen: false, why } : { isGreen: true };
   }
 
-  /** The service may listen on loopback alone, and not at the addresses by which balancers know this host. */
+  /**
+   * The service may be listening only on loopback, rather than on the addresses that load balancers
+   * use.
+   */
   check(context: CheckContext): Promise<CheckResult> {
     const { check, port } = this.#options;
     // A probe over loopback may use an address family that the service does not.
@@ -90,14 +93,14 @@ export class Guesses implements Balancer {
       : `no agent checks received on port ${port}; add "agent-check agent-port ${port}" to the HAProxy configuration and open that port`;
   }
 
-  /** Call it before the drain of a serving host. */
+  /** Call this before draining a host that is serving. */
   async noteTraffic(signal: AbortSignal): Promise<void> {
     // HAProxy keeps one connection to an idle server.
     this.#hadRequests = await this.#sees(2, trafficMs, signal);
     await this.#options.notes.keep(requestsNote, this.#hadRequests);
   }
 
-  /** Lets the undrain wait for a request as it does after a reboot. */
+  /** Makes the undrain wait for a request, as it does after a reboot. */
   prepareInstallation(): void {
     this.#awaitsRequest = this.#hadRequests;
   }
@@ -114,7 +117,8 @@ export class Guesses implements Balancer {
     if (!this.#mayBeKnown) return undefined;
     const why = await this.#untilInformed(signal);
     if (why !== undefined) return why;
-    // HAProxy also asks a server whose health check fails, for example behind a firewall.
+    // HAProxy keeps sending agent checks to a server that fails its health check, for example
+    // because of a firewall.
     if (this.#awaitsRequest && !(await this.#sees(1, askedWithinMs, signal)))
       return `traffic to port ${this.#options.port} has not resumed since the drain; check why HAProxy marks this server as down`;
     this.#awaitsRequest = false;
@@ -126,13 +130,13 @@ export class Guesses implements Balancer {
     const { check, time } = this.#options;
     const areInformed = (): boolean =>
       check.informed.length > 0 && check.informed.length === check.balancers.length;
-    // By then, each balancer has asked or is forgotten.
+    // By then, every load balancer has either probed or been forgotten.
     if (await until(areInformed, { time, withinMs: askedWithinMs + settleMs, signal }))
       return undefined;
     return (await this.whyUndrainable()) ?? 'aborted';
   }
 
-  /** Returns whether one balancer uses this number of connections. */
+  /** Returns whether any one load balancer is seen using at least this many connections. */
   #sees(count: number, withinMs: number, signal: AbortSignal): Promise<boolean> {
     const { check, connections, time } = this.#options;
     const seen = new Map(check.balancers.map((address) => [address, new Set<string>()]));

@@ -1,4 +1,4 @@
-/** HAProxy, as its statistics pages show it. */
+/** Tracks HAProxy's state through its stats pages. */
 import { formatAddress } from '@lockstep/client/internal';
 import type { Backend, Backends, CheckResult, OnWait, Rotation } from '../../agent/host.ts';
 import { shownPage } from '../../policy/records/settings.ts';
@@ -17,7 +17,10 @@ import {
 } from './own-rows.ts';
 import { portOfPage, type Reading, type ServerRow } from './statistics-page.ts';
 
-/** How the host makes HAProxy send no requests. A command or the health port may do so in any way. */
+/**
+ * How the host takes itself out of rotation. With a drain command or the health port, the mechanism
+ * is unknown.
+ */
 export type DrainMethod =
   | { readonly by: 'agent-check'; readonly port: number }
   | { readonly by: 'other' | 'nothing' };
@@ -26,16 +29,19 @@ export interface HaproxyOptions {
   readonly pages: readonly string[];
   readonly own: () => OwnNames;
   readonly drainMethod: DrainMethod;
-  /** Returns the addresses that ask the agent. */
+  /** Returns the addresses that send agent checks. */
   readonly probeSources: () => readonly string[];
-  /** Called when {@link Haproxy.whyUndrainable} has another answer, or a backend gains or loses its last spare. */
+  /**
+   * Called when the result of {@link Haproxy.whyUndrainable} changes, or this host becomes or
+   * ceases to be a backend's last server.
+   */
   readonly onChange: () => void;
   readonly time: Time;
   readonly read: (page: string, signal: AbortSignal) => Promise<Reading>;
   readonly connections: (ports: readonly number[]) => Promise<readonly Connection[]>;
 }
 
-/** The rows of this host on all pages, or why they are not known. */
+/** This host's rows on all stats pages, or why they are unknown. */
 type View =
   | { readonly kind: 'seen'; readonly rows: readonly OwnRow[]; readonly from: readonly string[] }
   | { readonly kind: 'unreadable' | 'unlisted'; readonly why: string };
@@ -43,28 +49,31 @@ type View =
 interface OwnRow extends ServerRow {
   /** The host and port of its page. */
   readonly at: string;
-  /** Its backend under each name. Empty if the backend has no other host, so that nothing can protect it. */
+  /**
+   * The row's backend, once for each name it goes by. Empty if the backend has no other host, since
+   * it then can't be kept serving.
+   */
   readonly shared: readonly Backend[];
 }
 
 /**
- * Each host reads the whole page, so a reading is used for longer on a larger page. HAProxy then
- * sends at most 20 pages a second to 1,000 hosts.
+ * Every host reads the whole stats page, so larger pages are cached for longer. With 1,000 hosts,
+ * HAProxy serves at most 20 pages a second.
  */
 const freshMsPerRow = 50;
 const freshMsMax = 50_000;
-/** HAProxy asks the agent every two seconds, unless it has another `agent-inter`. */
+/** HAProxy probes the agent every two seconds, unless `agent-inter` says otherwise. */
 const hearsWithinMs = 60_000;
 const returnsWithinMs = 10_000;
-/** A page may be away for a moment while HAProxy restarts. */
+/** A stats page may be briefly unreachable while HAProxy restarts. */
 const unseenMsMax = 3_000;
-/** As long as `timeout server` often is. */
+/** Matches a typical `timeout server`. */
 const newForMs = 30_000;
 const agentFailures = ['L4CON', 'L4TOUT', 'L7TOUT', 'SOCKERR'];
 
 export class Haproxy implements Balancer {
   readonly #options: HaproxyOptions;
-  /** The total of requests of each row during a drain. */
+  /** Each row's cumulative request count during a drain. */
   readonly #totals = new Map<string, { readonly total: number; readonly grewAt: number }>();
   #last: { readonly view: View; readonly freshUntil: number } | undefined;
 
@@ -81,7 +90,10 @@ export class Haproxy implements Balancer {
     return rows.some(isHeldByOperator) ? { ...result, isHeld: true } : result;
   }
 
-  /** A page that does not answer blames nothing. And a drain may work by failing the health check. */
+  /**
+   * Passes if the stats page is unreachable, which says nothing about an update, or if the host is
+   * drained, which may work by failing the health check.
+   */
   async check({ signal }: CheckContext, isDrained: boolean): Promise<CheckResult> {
     const view = isDrained ? undefined : await this.#recent(signal);
     const rows = view?.kind === 'seen' ? view.rows : [];
@@ -111,13 +123,16 @@ export class Haproxy implements Balancer {
     );
   }
 
-  /** The only host of a backend is drained there only if HAProxy asks its agent anyway. */
+  /** A backend's only host is drained from it only if HAProxy sends it agent checks anyway. */
   #mustDrain({ shared, agent }: OwnRow): boolean {
     const isAsked = agent !== '' && !agentFailures.includes(agent);
     return shared.length > 0 || (isAsked && this.#options.drainMethod.by === 'agent-check');
   }
 
-  /** @param mustAnswer whether HAProxy is known to use the host, so that a page without an answer is a fault. */
+  /**
+   * @param mustAnswer whether HAProxy is known to use the host, which makes an unreachable stats
+   * page an error.
+   */
   async backends(signal: AbortSignal, mustAnswer: boolean): Promise<Backends> {
     const view = await (mustAnswer ? this.#readPatiently(signal) : this.#read(signal));
     if (mustAnswer && view.kind === 'unreadable') return { fault: view.why };
@@ -154,10 +169,14 @@ export class Haproxy implements Balancer {
     return undefined;
   }
 
-  /** Returns what a reboot would cut. @throws Error if a page cannot be read. */
+  /**
+   * Returns the requests that a reboot would interrupt. @throws Error if a stats page cannot be
+   * read.
+   */
   async openWork(signal: AbortSignal): Promise<Work[]> {
     const ports = this.#portsOf(this.#last?.view);
-    // Before the page, so that a connection that ends meanwhile cannot hide another.
+    // List the sockets before reading the stats page, so that a connection that closes in between
+    // can't mask another.
     const sockets = await this.#options.connections(ports);
     const view = await this.#readPatiently(signal);
     if (view.kind !== 'seen') throw new Error(view.why);
@@ -170,7 +189,8 @@ export class Haproxy implements Balancer {
       );
       if (stateOfRow(row) !== 'serving') return open;
       if (!this.#mustDrain(row)) return [];
-      // A reload forgets the drain for a moment. This work never counts as endless.
+      // A reload briefly forgets the drain. The ID keeps changing, so this never counts as
+      // long-lived.
       const what = `servers back in rotation in HAProxy (${rowName(row)})`;
       return [...open, { id: `${key} ${this.#options.time.now()}`, what }];
     });
@@ -183,7 +203,10 @@ export class Haproxy implements Balancer {
     return [...ofRows, ...numbered('unlisted', ofHaproxy.length - shown, what)];
   }
 
-  /** While sticky sessions bring new requests, the open ones are not the same as before. */
+  /**
+   * Changes the ID while sticky sessions bring new requests, so that they aren't mistaken for
+   * long-lived ones.
+   */
   #generationOf(key: string, { total }: ServerRow): string {
     const now = this.#options.time.now();
     const was = this.#totals.get(key) ?? { total, grewAt: Number.NEGATIVE_INFINITY };
@@ -281,7 +304,10 @@ function unless(bad: readonly OwnRow[]): CheckResult {
   return { isGreen: false, why: `HAProxy at ${first.at} shows ${namesText(texts)}` };
 }
 
-/** HAProxy only counts. So if three requests were open and one is, that is the first. */
+/**
+ * HAProxy only reports counts, so if one of three requests remains open, it is assumed to be the
+ * first.
+ */
 function numbered(key: string, count: number, what: string): Work[] {
   return Array.from({ length: Math.max(0, count) }, (_, at) => ({ id: `${key} ${at}`, what }));
 }

@@ -1,4 +1,7 @@
-/** Answers balancers that ask by HTTP. The agent cannot see them, so it waits until they must have acted. */
+/**
+ * Responds to HTTP health checks from load balancers. The agent can't see their state, so it waits
+ * long enough for them to have reacted.
+ */
 import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
 import type { CheckResult, OnWait, Rotation } from '../../agent/host.ts';
@@ -14,12 +17,12 @@ export const balancerDelayMsDefault = 150_000;
 
 export interface HealthPortOptions {
   readonly port: number;
-  /** The time from the first changed answer until every balancer has acted on it. */
+  /** How long it takes every load balancer to react to a changed response. */
   readonly delayMs: number;
   readonly isDrained: () => boolean;
   /** Checks the service. Must not need the store. */
   readonly checkService: () => Promise<CheckResult>;
-  /** Called when somebody begins to ask. */
+  /** Called when health checks start arriving. */
   readonly onAsked: () => void;
   readonly time: Time;
 }
@@ -31,17 +34,17 @@ interface Answer {
   readonly lastAt: number;
 }
 
-/** Three of the longest default interval. */
+/** Three times the longest default health check interval. */
 const silenceMsMin = 90_000;
-/** Many balancers may ask at once, and share one check of the service. */
+/** Concurrent health checks from many load balancers share one check of the service. */
 const checkedForMs = 500;
 const socketsMax = 1_000;
 const requestMsMax = 5_000;
 
 export class HealthPort implements Balancer {
-  /** The addresses that have asked most recently. */
+  /** The addresses that have sent health checks most recently. */
   readonly probeSources = new Set<string>();
-  /** The addresses of this host at which they have asked. */
+  /** The local addresses at which those health checks arrived. */
   readonly probedAddresses = new Set<string>();
   readonly #options: HealthPortOptions;
   readonly #silenceMs: number;
@@ -65,7 +68,7 @@ export class HealthPort implements Balancer {
       remember(this.probedAddresses, socket.localAddress);
     });
     await once(server.listen({ port: this.#options.port, signal }), 'listening');
-    // A connection that cannot be accepted is repeated by its balancer.
+    // The load balancer will retry a connection that couldn't be accepted.
     server.on('error', () => {});
   }
 
@@ -75,7 +78,10 @@ export class HealthPort implements Balancer {
     response.writeHead(status, { ...headers, connection: 'close' }).end(`${text}\n`);
   }
 
-  /** Returns the answer to a request, and notes that it was given. Anybody may ask, so it has no details. */
+  /**
+   * Returns and records the response to a health check. It has no details because the port is
+   * unauthenticated.
+   */
   async answer(): Promise<{ readonly status: Answer['status']; readonly text: string }> {
     const { isDrained, time, onAsked } = this.#options;
     const isHealthy = !isDrained() && (await this.#checked()).isGreen;
@@ -138,7 +144,7 @@ export class HealthPort implements Balancer {
       ms: withinMs,
     });
     const isDecided = (): boolean => this.#isSettledOn(503) || this.#recentAnswer() === undefined;
-    // After a restart of the agent, nobody has asked yet.
+    // Right after an agent restart, no health check has arrived yet.
     await until(() => this.#recentAnswer() !== undefined, {
       time,
       withinMs: this.#silenceMs,

@@ -61,7 +61,7 @@ for (const [what, pages, answering, listens, expected] of [
   });
 }
 
-test('a resolver that fails permits no reboot, unless another page runs elsewhere', async (t) => {
+test("a failing resolver prevents a reboot, unless another stats page runs elsewhere", async (t) => {
   const network = {
     addresses: () => [own],
     resolve: (name) =>
@@ -77,7 +77,7 @@ test('a resolver that fails permits no reboot, unless another page runs elsewher
 });
 
 test(
-  'an unknown name permits no reboot of a host that listens on the port of the page',
+  "an unknown name prevents the reboot of a host that listens on the stats page port",
   onLinux('/proc'),
   async (t) => {
     const server = createServer().listen({ host: '127.0.0.1', port: 0, signal: t.signal });

@@ -1,4 +1,7 @@
-/** A host that runs the only working HAProxy of a group takes the site down with it, whatever its own group is. */
+/**
+ * Rebooting the host that runs a group's only working HAProxy takes the site down, whichever group
+ * that host is in.
+ */
 import { lookup } from 'node:dns/promises';
 import type { Backend } from '../../agent/host.ts';
 import { isLoopback } from './connections.ts';
@@ -27,10 +30,10 @@ function isOwnAddress(address: string, { addresses }: Network): boolean {
   return isLoopback(address) || addresses().includes(address);
 }
 
-/** Decides by the address, because the page of another group may not answer this host. */
+/** Compares addresses, because this host may not be able to read another group's stats page. */
 async function runsHere(page: string, network: Network): Promise<boolean> {
   const name = hostOfPage(page);
-  // With such a URL, each host has an HAProxy of its own.
+  // A loopback URL means that each host runs its own HAProxy.
   if (name === 'localhost' || isLoopback(name)) return false;
   const found = await network.resolve(name);
   if (found.length > 0) return found.every((address) => isOwnAddress(address, network));
@@ -59,7 +62,7 @@ export async function otherBalancers(
       pages.map((page) => runsHere(page, network).catch(() => listens(page))),
     );
     if (!isHere.includes(true) || !isHere.includes(false)) continue;
-    // A page may refuse its own host.
+    // A stats page may deny access to its own host.
     const works = await Promise.all(
       pages.map(
         async (page, at) =>
@@ -74,8 +77,8 @@ export async function otherBalancers(
 }
 
 /**
- * Returns why a reboot would take other servers off the network.
- * @param groups the statistics pages of each group.
+ * Returns why a reboot would cut off traffic to other servers.
+ * @param groups each group's stats pages.
  */
 export async function whyOnlyBalancer(
   groups: readonly (readonly string[])[],
@@ -91,7 +94,8 @@ export async function whyOnlyBalancer(
       return `it needs a reboot, but cannot determine whether it runs the only HAProxy: ${(doubt.reason as Error).message}; ${advice}`;
     for (const page of valid) {
       const reading = await network.read(page, signal);
-      // A page may refuse its own host. Without `stats show-legends`, any server may be another host.
+      // A stats page may deny access to its own host. Without `stats show-legends`, any server may
+      // be another host.
       if (
         reading.kind === 'unreadable' ||
         reading.rows.some(

@@ -1,4 +1,4 @@
-/** Finds the rows of this host on a statistics page, and says what they mean. */
+/** Finds and interprets this host's rows on a stats page. */
 import type { Backend } from '../../agent/host.ts';
 import { isLoopback } from './connections.ts';
 import type { ServerRow } from './statistics-page.ts';
@@ -12,16 +12,16 @@ export interface OwnNames {
 }
 
 /**
- * Returns the rows with an address of this host, in all backends, because a reboot ends them all.
- * Without such a row, returns the rows with the name of the host: HAProxy may reach it through NAT,
- * or may show no addresses.
- * @param from the address of the page.
+ * Returns the rows that match this host's addresses in any backend, because a reboot affects them
+ * all. Falls back to matching by name, since HAProxy may reach the host through NAT or may not show
+ * addresses.
+ * @param from the stats page's address.
  */
 export function ownRows(rows: readonly ServerRow[], from: string, own: OwnNames): ServerRow[] {
   const isLocal = isLoopback(from) || own.addresses.includes(from);
   const byAddress = rows.filter(({ address }) => {
     if (address === undefined) return false;
-    // A loopback address names the machine of HAProxy.
+    // A loopback address refers to the machine that runs HAProxy.
     if (isLoopback(address.host)) return isLocal && isServed(address, own);
     return own.addresses.includes(address.host);
   });
@@ -42,7 +42,10 @@ function isServed(
   return hosts.includes(host) || hosts.includes(`[${host}]`);
 }
 
-/** `down`: the health check fails. `held`: a person, the configuration or a drain keeps requests away. */
+/**
+ * `down`: the health check is failing. `held`: an operator, the configuration or a drain keeps the
+ * server out of rotation.
+ */
 export type RowState = 'serving' | 'down' | 'held';
 
 export function stateOfRow({ status, weight }: ServerRow): RowState {
@@ -58,7 +61,10 @@ export function isHeldByOperator({ status }: ServerRow): boolean {
   return /^(MAINT|DRAIN)/.test(status);
 }
 
-/** Returns who could take over for this host in a backend; undefined if it has no other host. */
+/**
+ * Returns how many hosts could take over for this one in a backend; undefined if it has no other
+ * host.
+ */
 export function sharingOf(
   backend: string,
   rows: readonly ServerRow[],

@@ -1,7 +1,10 @@
 import { PolicyError } from '../../policy/fault.ts';
 import { parseCheck } from '../host/checks.ts';
 
-/** Returns where a service listens. @throws PolicyError unless the text is a check of HTTP, HTTPS or TCP. */
+/**
+ * Returns where a service listens. @throws PolicyError unless the string is an HTTP, HTTPS or TCP
+ * check.
+ */
 export function servedAddress(text: string): { readonly host: string; readonly port: number } {
   const check = /^(https?:\/\/|tcp:)/.test(text) ? parseCheck(text) : undefined;
   if (check?.kind === 'tcp') return check;

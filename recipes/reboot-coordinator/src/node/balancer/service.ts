@@ -1,4 +1,4 @@
-/** The service of a host behind balancers: it serves, drains, or is drained. */
+/** A host's load-balanced service, which is either serving, draining or drained. */
 import { networkInterfaces } from 'node:os';
 import { isDeepStrictEqual } from 'node:util';
 import type {
@@ -29,7 +29,7 @@ import { Reachability, type ReachabilityOptions } from './reachability.ts';
 import { hostOfPage, readPage } from './statistics-page.ts';
 
 export interface ServiceOptions {
-  /** Where the service listens, if the user has said so. */
+  /** Where the service listens, if configured. */
   readonly served: { readonly host: string; readonly port: number } | undefined;
   readonly agentCheck: { readonly host?: string | undefined; readonly port: number } | undefined;
   readonly healthPort: Pick<HealthPortOptions, 'port' | 'delayMs' | 'checkService'> | undefined;
@@ -40,9 +40,9 @@ export interface ServiceOptions {
   readonly isDrained: boolean;
   readonly notes: Notes;
   readonly log: (line: string) => void;
-  /** Called when {@link Service.obstacle} may have another answer. */
+  /** Called when the result of {@link Service.obstacle} may have changed. */
   readonly onChange: () => void;
-  /** Tests replace the clock, the kernel and the pages. */
+  /** Lets tests replace the clock, the kernel and the stats pages. */
   readonly dependencies?: Dependencies | undefined;
 }
 
@@ -55,7 +55,7 @@ export interface Dependencies
 
 type State =
   | { readonly kind: 'serving' | 'draining' }
-  /** `endless`: the ids of the work that has outlasted the deadline. */
+  /** `longLived`: the IDs of the requests that outlasted the drain timeout. */
   | { readonly kind: 'drained'; readonly endless: ReadonlySet<string> };
 
 const connecting = { env: {}, timeoutMs: 5_000, signal: new AbortController().signal };
@@ -141,7 +141,7 @@ export class Service {
     return this.agentCheck ? 'agent-check' : this.healthPort ? 'http' : 'nobody';
   }
 
-  /** Reads these statistics pages from now on, in place of all guesses. */
+  /** Uses these stats pages from now on, instead of inferring HAProxy's state. */
   setPages(pages: readonly string[], name: string): void {
     const isSame = isDeepStrictEqual([pages, name], [this.#pages?.urls, this.#name]);
     this.#name = name;
@@ -194,7 +194,7 @@ export class Service {
       const why = await this.#whyInUse(state.endless, signal);
       return why === undefined ? undefined : { cause: 'in-use', why };
     }
-    // A drain that is repeated waits for the balancers itself.
+    // A repeated drain does its own waiting for the load balancers.
     const why = this.isServing
       ? await this.#firstReason((one) => one.whyUndrainable(signal))
       : undefined;
@@ -213,8 +213,9 @@ export class Service {
   }
 
   /**
-   * A host that serves requests may also be on the page of another group. Other hosts do not look
-   * there: a database's primary is always the last server, until its drain command moves that role.
+   * A host that serves requests may also appear on another group's stats page. Other hosts skip
+   * those pages, because a database primary is always the last server until its drain command hands
+   * over that role.
    */
   async backends(pages: readonly string[], signal: AbortSignal): Promise<Backends> {
     const serves = this.#options.served !== undefined || this.askedBy !== 'nobody';
@@ -236,8 +237,8 @@ export class Service {
   }
 
   /**
-   * Returns whether a balancer asks from the address of this page, and the own group has no page
-   * there. A firewall may rightly keep the host from all other pages.
+   * Returns whether health checks arrive from this stats page's address, and the host's own group
+   * has no page there. A firewall may legitimately keep the host from reading any other page.
    */
   async #isAskedFrom(page: string): Promise<boolean> {
     const addressesOf = (url: string): Promise<readonly string[]> =>
@@ -257,7 +258,8 @@ export class Service {
   /** Tells the balancers to send no requests, and waits for the open ones. */
   async drain(signal: AbortSignal, onWait: OnWait): Promise<HookResult> {
     const was = this.#state;
-    // The drain before the reboot follows that before the installation, and must not wait for the same streams again.
+    // The drain for a reboot may follow one for an installation, and must not wait for the same
+    // streams again.
     if (was.kind === 'drained' && (await this.#whyInUse(was.endless, signal)) === undefined)
       return done;
     if (was.kind === 'serving')

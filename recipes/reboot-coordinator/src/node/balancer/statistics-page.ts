@@ -1,4 +1,6 @@
-/** Reads the servers from HAProxy's statistics page, in the CSV format of its management guide. */
+/**
+ * Reads the servers from HAProxy's stats page, in the CSV format described in its management guide.
+ */
 import { unescape as unescapeQuery } from 'node:querystring';
 import { LinkedController, parseAddress } from '@lockstep/client/internal';
 import { PolicyError } from '../../policy/fault.ts';
@@ -20,7 +22,7 @@ export interface ServerRow {
   readonly requests: number;
   /** The requests since HAProxy has started. */
   readonly total: number;
-  /** The connections of the present process to the server, also idle ones. */
+  /** The current HAProxy process's connections to the server, including idle ones. */
   readonly connections: number;
   /** The result of the last health check, such as `L7TOUT`. */
   readonly check: string;
@@ -37,17 +39,17 @@ const answerMsMax = 5_000;
 /** Enough for 30,000 servers. */
 const mebibytesMax = 16;
 
-/** @throws PolicyError unless the text is a URL of HTTP or HTTPS. */
+/** @throws PolicyError unless the string is an HTTP or HTTPS URL. */
 export function pageUrl(text: string): URL {
   if (/^https?:\/\/[^/?#\s]\S*$/.test(text) && URL.canParse(text)) return new URL(text);
-  // The text may have a password in a place where nothing would hide it.
+  // A malformed URL may contain a password that masking would miss.
   const what = text.includes('@') ? 'it' : `"${oneLine(text, 200)}"`;
   throw new PolicyError(
     `${what} is not a valid stats page URL, such as http://10.0.0.1:8404/; percent-encode special characters in a password (/ as %2F, # as %23, ? as %3F, a space as %20)`,
   );
 }
 
-/** Returns the name or the address, without the brackets of IPv6. */
+/** Returns the hostname or address, without IPv6 brackets. */
 export function hostOfPage(page: string): string {
   return new URL(page).hostname.replace(/^\[|\]$/g, '');
 }
@@ -129,7 +131,9 @@ export function serversIn(csv: string): ServerRow[] {
   });
 }
 
-/** Only texts that are not needed here are quoted, such as the description of a failed check. */
+/**
+ * Discards quoted cells, such as the description of a failed check, because none of them is needed.
+ */
 function cellsOf(line: string): string[] {
   return line.replace(/"[^"]*"/g, '').split(',');
 }

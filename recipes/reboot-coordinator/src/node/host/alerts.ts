@@ -46,8 +46,8 @@ export function parseAlertFilter(text: string, url: URL): AlertFilter {
 }
 
 /**
- * Returns the names that any value of a parameter matches. In a URL, `+` is a space and `#` ends the query. In a
- * regular expression, both are part of the pattern. A value matches in either meaning.
+ * Returns a matcher for a parameter's patterns. In a URL, `+` is a space and `#` ends the query,
+ * whereas in a regular expression both are part of the pattern, so either reading is accepted.
  */
 function namesIn(text: string, url: URL, parameter: string): Names | undefined {
   const values = url.searchParams.getAll(parameter);
@@ -73,7 +73,7 @@ function patternIfValid(source: string): RegExp[] {
   }
 }
 
-/** @throws Error if the server cannot be asked. */
+/** @throws Error if the server cannot be queried. */
 export async function alertsCheck(
   { url, only, ignore }: AlertFilter,
   signal: AbortSignal,
@@ -90,7 +90,7 @@ export async function alertsCheck(
   if (rules.length === 0) {
     return cannotTell('the filter leaves no alerting rule of the server; correct only= or ignore=');
   }
-  // The start is read last, so that a restart between the requests is noticed.
+  // Read the start time last, to detect a restart between the requests.
   return resultOfRules(rules, await readStart(url, signal));
 }
 
@@ -144,7 +144,8 @@ function resultOfRules(rules: readonly Rule[], start: Start | undefined): CheckR
 function mayHaveFired(rule: Rule, { startedAt, readyAt }: Start): boolean {
   const marginMs = warmUpMs + rule.intervalMs;
   return rule.pendingSince.some((since) =>
-    // The server has restored an earlier time. If the alert has fired, it fires again at the next evaluation.
+    // The server has restored the alert's original start time. If it was firing, it fires again at
+    // the next evaluation.
     since < startedAt - marginMs
       ? since + rule.forMs <= rule.evaluatedAt
       : since <= readyAt + marginMs,

@@ -1,13 +1,14 @@
 import { readlink } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
 
-/** As in Linux. */
+/** The same limit as in Linux. */
 const linksMax = 40;
 
 /**
- * Returns the place of a host's path whose files are below `root`. Follows links as the host would: the kernel would follow
- * an absolute link, such as `/var/run`, to the files of this process's container.
- * @throws Error if links form a loop.
+ * Resolves a path on a host whose file system is mounted at `root`. Symlinks are followed as the
+ * host would, because the kernel would resolve an absolute link such as `/var/run` inside this
+ * process's container.
+ * @throws Error if the links form a loop.
  */
 export async function belowRoot(root: string, path: string): Promise<string> {
   if (root === '/') return path;
@@ -15,7 +16,7 @@ export async function belowRoot(root: string, path: string): Promise<string> {
   let found = '/';
   let links = 0;
   for (let name = left.shift(); name !== undefined; name = left.shift()) {
-    // `join` ends `..` at the root.
+    // `join` doesn't let `..` escape the root.
     const next = join(found, name);
     const isName = name !== '' && name !== '.' && name !== '..';
     // Whoever opens the file gets the error, if it matters.

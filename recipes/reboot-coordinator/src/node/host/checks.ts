@@ -24,7 +24,7 @@ export type Check =
       readonly kind: 'command';
       readonly text: string;
       readonly line: string;
-      /** Set for a command from a policy, which gets no login of this process. */
+      /** Set for a command from a policy, which runs without this process's credentials. */
       readonly isStored?: true | undefined;
     }
   | { readonly kind: 'key'; readonly text: string; readonly key: string };
@@ -53,7 +53,7 @@ export interface CheckContext {
 
 const green: CheckResult = { isGreen: true };
 const red = (why: string): CheckResult => ({ isGreen: false, why });
-/** The result of a check that did not get to look at its subject. It is not green. */
+/** The result of an inconclusive check, which counts as failing. */
 const cannotTell = (why: string): CheckResult => red(`cannot tell: ${why}`);
 
 /** Shorter than for drain commands: a check has no state to save. */
@@ -94,7 +94,8 @@ export function parseCheck(text: string): Check {
 }
 
 /**
- * Runs all checks concurrently, each with its own timeout. `why` lists the failures of all red checks. Never rejects.
+ * Runs all checks concurrently, each with its own timeout. `why` lists every failure. Never
+ * rejects.
  */
 export async function runChecks(
   checks: readonly Check[],
@@ -105,7 +106,7 @@ export async function runChecks(
   return whys.length === 0 ? green : red(whys.join('; '));
 }
 
-/** Runs one check. Never rejects; a check that times out is red. */
+/** Runs one check. Never rejects; a timeout counts as a failure. */
 export async function runCheck(check: Check, context: CheckContext): Promise<CheckResult> {
   const name = oneLine(check.text, 200);
   try {
@@ -140,7 +141,7 @@ function resultOf(check: Check, context: CheckContext): Promise<CheckResult> {
   }
 }
 
-/** Returns the result if the server that knows the answer cannot be asked. */
+/** Returns the result of a check whose server couldn't be queried. */
 function notAsked(error: unknown): CheckResult {
   return cannotTell(oneLine(reasonOf(error), 300));
 }
@@ -169,7 +170,7 @@ async function commandCheck(line: string, context: CheckContext): Promise<CheckR
   return hasAnswered(end) ? red(failureOf(end)) : cannotTell(failureOf(end));
 }
 
-/** Uses no proxy, which might reach another server than this host does. */
+/** Bypasses any proxy, which might reach a different server than this host does. */
 async function httpCheck(url: string, signal: AbortSignal): Promise<CheckResult> {
   const response = await httpRequest(new URL(url), { signal });
   response.destroy();
@@ -199,7 +200,7 @@ function tcpCheck(
   });
 }
 
-/** Returns a red result at the timeout even if the check ignores its abort signal. */
+/** Fails the check at the timeout, even if it ignores its abort signal. */
 async function withTimeout(
   { timeoutMs, signal }: CheckContext,
   work: (signal: AbortSignal) => Promise<CheckResult>,

@@ -4,7 +4,7 @@ import { hasPath, namesIn, textOf } from './host-files.ts';
 import { compareKernels } from './kernel-versions.ts';
 
 interface MenuItem {
-  /** The title and the id, by which `default` may name the item. */
+  /** The title and the ID, by which `default` may name the item. */
   readonly names: readonly string[];
   /** The items of a submenu. */
   readonly items: MenuItem[];
@@ -13,7 +13,9 @@ interface MenuItem {
 
 export const configBytesMax = 4 * 1024 * 1024;
 
-/** Returns undefined if GRUB has not started this boot, or its default entry names no version of a kernel. */
+/**
+ * Returns undefined if the host wasn't booted by GRUB, or the default entry has no kernel version.
+ */
 export async function grubKernel(root: string): Promise<string | undefined> {
   const commandLine = await textOf(root, '/proc/cmdline');
   if (commandLine !== '' && !commandLine.includes('BOOT_IMAGE=')) return undefined;
@@ -70,8 +72,9 @@ export async function readConfig(root: string): Promise<string> {
 }
 
 /**
- * Returns the value of `default` in an ordinary boot. The header of the file sets it first, unless there is a `next_entry`.
- * Later assignments count unless they are conditional: those handle failed boots.
+ * Returns the value of `default` for a normal boot. The file's header sets it first, unless there
+ * is a `next_entry`. Later assignments override it, except conditional ones, which handle failed
+ * boots.
  */
 export function defaultIn(config: string): string {
   let value: string | undefined;

@@ -18,7 +18,7 @@ export async function namesIn(root: string, folder: string): Promise<string[]> {
   ).sort();
 }
 
-/** Returns the text of a file; the empty text if the file is missing. */
+/** Returns a file's contents, or an empty string if it is missing. */
 export async function textOf(root: string, path: string, bytesMax?: number): Promise<string> {
   const read = (found: string): Promise<string | undefined> => readSmallFile(found, bytesMax);
   return (

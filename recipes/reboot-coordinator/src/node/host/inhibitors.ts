@@ -1,4 +1,7 @@
-/** Inhibitor locks, with which programs ask logind to prevent a shutdown. systemd lets root pass them. */
+/**
+ * Inhibitor locks, which programs use to ask logind to prevent a shutdown. systemd lets root bypass
+ * them.
+ */
 import { hasPath } from './host-files.ts';
 import { oneLine } from './sentence.ts';
 import { ask, type SystemContext, showUnits } from './systemd.ts';
@@ -12,7 +15,7 @@ interface Inhibitor {
 
 /** Returns why inhibitor locks forbid a reboot, or may do so; undefined if none does. */
 export async function whyInhibited(context: SystemContext): Promise<string | undefined> {
-  // systemd 239, which RHEL 8 has, knows no --no-legend.
+  // systemd 239, as shipped in RHEL 8, doesn't support --no-legend.
   const listed = await ask(['systemd-inhibit', '--list'], context);
   if ('fault' in listed) {
     if (!(await canHaveInhibitors(context))) return undefined;

@@ -11,17 +11,17 @@ export interface Kernels {
   readonly next: string;
 }
 
-/** A container runs the kernel of another system, whatever it has installed. */
+/** A container runs its host's kernel, regardless of what it has installed. */
 const containerMarks = ['/run/systemd/container', '/run/.containerenv', '/.dockerenv'];
 
-/** Files that packages and people leave beside a kernel. */
+/** Backups and signatures that packages or administrators leave next to a kernel. */
 const copyEnding = /(?:\.(?:old|bak|orig|sig|hmac|dpkg-\w+|rpm\w+)|~)$/;
 
 export async function runningKernel(root: string): Promise<string> {
   return (await textOf(root, '/proc/sys/kernel/osrelease')).trim() || release();
 }
 
-/** Returns undefined if the host does not boot a kernel from its `/boot`, as a container does not. */
+/** Returns undefined if the host doesn't boot a kernel from its own `/boot`, as in a container. */
 export async function readKernels(root: string): Promise<Kernels | undefined> {
   for (const mark of containerMarks) if (await hasPath(root, mark)) return undefined;
   const running = await runningKernel(root);

@@ -213,7 +213,7 @@ export class LinuxHost implements Host {
   readonly #need: RebootNeed;
   readonly #service: Service;
   #isAnswering = false;
-  /** Of the last drain. */
+  /** The cancellation signal of the most recent drain. */
   #calledOff: AbortSignal | undefined;
   #onNeedChange = (): void => {};
   #bootId: string | undefined;
@@ -374,7 +374,7 @@ export class LinuxHost implements Host {
     const [hardware, ...hardwareAliases] = await readHardwareIds(this.#root, hardwareIdFile);
     const lastReboot =
       stateDirectory === undefined ? undefined : await readLastReboot(stateDirectory);
-    // The boot id of a container changes without a reboot of the kernel.
+    // The boot ID of a container changes without a reboot of the kernel.
     const uptimeMs = bootIdFile === undefined ? await readUptimeMs(this.#root) : undefined;
     const isDrained = this.#hasFile(drainedName);
     const wasStoppedCleanly = this.#hasFile(stoppedName);
@@ -419,7 +419,7 @@ export class LinuxHost implements Host {
   }
 
   async obstacle(signal: AbortSignal): Promise<Obstacle | undefined> {
-    // A running installation comes first, because it also holds back a reboot that falls back.
+    // A running installation takes precedence, because it also delays a fallback reboot.
     const ofService = this.#isAnswering ? await this.#service.obstacle(signal) : undefined;
     const ofPackages = await (this.#installer?.obstacle() ?? packageObstacle(this.#root));
     const found =
@@ -536,7 +536,8 @@ export class LinuxHost implements Host {
       const why = 'answerBalancers() has not been called';
       return serves === undefined ? done : { isDone: false, why };
     };
-    // The command may stop the service. So it runs last, unless it is what takes the requests away.
+    // The drain command may stop the service, so it runs last unless it is what diverts the
+    // traffic.
     const isAsked = this.#service.askedBy !== 'nobody';
     for (const step of isAsked ? [drainService, runCommand] : [runCommand, drainService]) {
       const result = await step();
@@ -567,7 +568,7 @@ export class LinuxHost implements Host {
   async isReady(signal: AbortSignal): Promise<CheckResult> {
     const why = await this.#whyBooting(signal);
     if (why !== undefined) return { isGreen: false, why };
-    // Without a boot, only the undrain starts again what the drain command has stopped.
+    // Without a reboot, whatever the drain command stopped stays down until the undrain.
     const mayBeStopped = this.#options.drainCommand !== undefined && !this.#hasFile(readyName);
     if (mayBeStopped && (await this.#wasDrainedInThisBoot())) return { isGreen: true };
     return this.#runWithBalancers(this.#readyChecks, signal);
@@ -619,7 +620,8 @@ export class LinuxHost implements Host {
     const own = new Set(this.#checks.map(({ text }) => text));
     const booting = await this.#whyBooting(signal);
     const faults = booting === undefined ? [] : [booting];
-    // The policy may contain check kinds that this version of the agent does not support. Report those as red.
+    // The policy may contain kinds of checks that this agent version doesn't support. Report those
+    // as failing.
     const more = [...new Set(extra)].flatMap((text) => {
       if (own.has(text)) return [];
       try {
@@ -646,12 +648,13 @@ export class LinuxHost implements Host {
     const line = systemReboot.join(' ');
     if (dryRun) return this.#logDryRun('reboot', line, facts);
     this.#log(`reboot: ${line}`);
-    // `systemctl --check-inhibitors=yes` would also refuse for each logged-in user.
+    // Check this ourselves, because `systemctl --check-inhibitors=yes` also refuses if any user is
+    // logged in.
     const why = await whyInhibited(this.#system(signal));
     if (why !== undefined) return { isDone: false, why };
     const env = {
       ...this.#environment('reboot', facts),
-      // A soft reboot keeps the kernel and the boot id, so the host would not count as rebooted.
+      // A soft reboot keeps the kernel and the boot ID, so the host would not count as rebooted.
       SYSTEMCTL_SKIP_AUTO_SOFT_REBOOT: '1',
     };
     const end = await runProgram(systemReboot, { ...this.#hookOptions(signal), env });
@@ -669,7 +672,7 @@ export class LinuxHost implements Host {
     try {
       await writeLastReboot(stateDirectory, { grant, bootId: await this.bootId() });
     } catch (error) {
-      // Only a host whose mainboard is replaced now needs the file.
+      // The file is only needed if the motherboard is replaced during this reboot.
       this.#log(`cannot record the last reboot in ${stateDirectory}: ${(error as Error).message}`);
     }
   }
@@ -745,7 +748,9 @@ export class LinuxHost implements Host {
   }
 }
 
-/** Returns where the host answers HAProxy; undefined if something else drains the host. */
+/**
+ * Returns the address for HAProxy's agent checks; undefined if the host is drained in another way.
+ */
 export function agentCheckOf(options: LinuxHostOptions): LinuxHostOptions['agentCheck'] {
   const { serves, agentCheck, drainCommand, healthPort } = options;
   if (serves === undefined) return undefined;
@@ -762,7 +767,10 @@ const commandOptions = [
   'rebootCommand',
 ] as const;
 
-/** Returns whether a signal has ended a reboot command. The shutdown that it has begun may have sent it. */
+/**
+ * Returns whether a reboot command was killed by a signal, possibly from the shutdown that it
+ * started.
+ */
 function isKilled({ kind, code = 0 }: CommandEnd): boolean {
   return kind === 'signalled' || (code > 128 && code <= 128 + 64);
 }
@@ -793,7 +801,7 @@ function checkedTimes(options: LinuxHostOptions): Times {
 type LastReboot = NonNullable<MachineFacts['lastReboot']>;
 
 const fileName = 'last-reboot.json';
-/** Exists from the drain to the undrain, and holds the boot id of the drain. */
+/** Exists from the drain to the undrain, and holds the boot ID of the drain. */
 const drainedName = 'drained';
 /** Exists from a graceful shutdown of the agent until its next registration. */
 const stoppedName = 'stopped';

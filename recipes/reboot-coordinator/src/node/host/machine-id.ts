@@ -11,8 +11,8 @@ export class HostError extends Error {
 }
 
 /**
- * The application id that FleetLock clients use to hash the machine id. With the same value, a host keeps its id when
- * it is migrated from FleetLock to an agent.
+ * The application ID that FleetLock clients use to hash the machine ID. With the same value, a host
+ * keeps its ID when it is migrated from FleetLock to an agent.
  */
 const fleetLockApplication = Buffer.from('de35106b6ec24688b63afddaa156679b', 'hex');
 
@@ -22,10 +22,10 @@ const hardwareFiles = [
 ] as const;
 
 /**
- * Returns the id of a host in the fleet: a hash of the machine id, which itself is confidential. FleetLock clients send
- * the same hash by default.
+ * Returns the ID of a host in the fleet: a hash of the machine ID, which itself is confidential.
+ * FleetLock clients send the same hash by default.
  *
- * @throws {HostError} if the machine id is not 32 hexadecimal digits.
+ * @throws {HostError} if the machine ID is not 32 hexadecimal digits.
  */
 export function applicationMachineId(machineId: string): string {
   if (!/^[0-9a-f]{32}$/i.test(machineId)) {
@@ -40,9 +40,9 @@ export function applicationMachineId(machineId: string): string {
 }
 
 /**
- * Reads the machine id from `etc/machine-id` below `root`.
+ * Reads the machine ID from `etc/machine-id` below `root`.
  *
- * @throws {HostError} if the file is missing or contains no valid machine id.
+ * @throws {HostError} if the file is missing or contains no valid machine ID.
  */
 export async function readMachineId(root = '/'): Promise<string> {
   const path = await belowRoot(root, '/etc/machine-id');
@@ -62,10 +62,10 @@ export async function readMachineId(root = '/'): Promise<string> {
 }
 
 /**
- * Reads the boot id from the kernel.
+ * Reads the boot ID from the kernel.
  *
  * @param file default `proc/sys/kernel/random/boot_id` below `root`.
- * @throws {HostError} if the file cannot be read or contains no valid boot id.
+ * @throws {HostError} if the file cannot be read or contains no valid boot ID.
  */
 export async function readBootId(root = '/', file?: string): Promise<string> {
   const path = file ?? join(root, 'proc/sys/kernel/random/boot_id');
@@ -80,10 +80,11 @@ export async function readBootId(root = '/', file?: string): Promise<string> {
 }
 
 /**
- * Returns hashes of the hardware's id, which a cloned machine does not share: first of the id as it is, then of other
- * forms of the same id. Empty if the hardware has no id, or only root can read it.
+ * Returns hashes of the hardware ID, which a cloned machine doesn't share: first the ID as read,
+ * then its alternative forms. Empty if there is no ID or only root can read it.
  *
- * @param file default `sys/class/dmi/id/product_uuid` below `root`, or the serial number of a device tree.
+ * @param file defaults to `sys/class/dmi/id/product_uuid` under `root`, or the device tree's serial
+ * number.
  */
 export async function readHardwareIds(root = '/', file?: string): Promise<readonly string[]> {
   const paths = file === undefined ? hardwareFiles.map((path) => join(root, path)) : [file];
@@ -98,8 +99,8 @@ export async function readHardwareIds(root = '/', file?: string): Promise<readon
 }
 
 /**
- * Returns the forms in which firmware, kernels and tools print the same id. They disagree on the order of bytes in the
- * first three fields of a UUID.
+ * Returns the forms in which firmware, kernels and tools print the same ID. They disagree on the
+ * order of bytes in the first three fields of a UUID.
  */
 function formsOf(id: string): readonly string[] {
   const digits = id.replaceAll(/[\s{}-]/g, '');
@@ -119,7 +120,7 @@ function uuidText(digits: string): string {
   return digits.replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
 }
 
-/** Returns the time since the boot to which the boot id belongs; undefined if it cannot be read. */
+/** Returns the time since the boot to which the boot ID belongs; undefined if it cannot be read. */
 export async function readUptimeMs(root = '/'): Promise<number | undefined> {
   const textOf = (path: string): Promise<string | undefined> =>
     readSmallFile(join(root, path)).catch(() => undefined);
@@ -136,15 +137,15 @@ export interface BootTimes {
   readonly uptime: string | undefined;
   /** The text of `/proc/1/stat`. */
   readonly init: string | undefined;
-  /** systemd-nspawn and LXC mount a boot id over that of the kernel. */
+  /** systemd-nspawn and LXC mount a boot ID over that of the kernel. */
   readonly isBootIdMounted: boolean;
   /** lxcfs mounts the uptime of the container, too. */
   readonly isUptimeMounted: boolean;
 }
 
 /**
- * Returns the time since the boot, including suspended time. A container with a boot id of its own has booted when its
- * process 1 started.
+ * Returns the time since the boot, including suspended time. A container with a boot ID of its own
+ * has booted when its process 1 started.
  */
 export function uptimeMsIn(times: BootTimes): number | undefined {
   const { uptime = '', init = '', isBootIdMounted, isUptimeMounted } = times;
@@ -179,13 +180,13 @@ async function read(path: string, fix: string): Promise<string> {
 
 export interface ImportedHolder {
   readonly id: string;
-  /** The id in the other reboot coordinator, if different. */
+  /** The ID in the other reboot coordinator, if different. */
   readonly was?: string | undefined;
 }
 
 /**
- * Converts the id of a slot holder. Locksmith uses machine ids; agents and FleetLock clients use a hash of the machine
- * id.
+ * Converts the ID of a slot holder. Locksmith uses machine IDs; agents and FleetLock clients use a
+ * hash of the machine ID.
  */
 export function importedHolder(from: OtherCoordinator, id: string): ImportedHolder {
   return from === 'locksmith' && /^[0-9a-f]{32}$/i.test(id)

@@ -8,12 +8,18 @@ import type { Source, SourceContext } from './source.ts';
 
 export const needrestartName = 'needrestart';
 
-/** Restarts those services, except the ones that the settings of needrestart spare, such as D-Bus. */
+/**
+ * Restarts those services, except the ones that needrestart's configuration excludes, such as
+ * D-Bus.
+ */
 export const restartServices = 'needrestart -l -r a';
 
-/** An upgrade of Lockstep has its own order of restarts, and must not reboot the fleet. */
+/** Upgrading Lockstep has its own restart sequence, and must not reboot the fleet. */
 const ownUnits = ['lockstep.service', 'lockstep-reboot-agent.service'];
-/** An operator may restart the services by hand, and a failure may pass. */
+/**
+ * Results expire because an operator may restart the services manually, and errors may be
+ * transient.
+ */
 const askAgainMs = 10 * 60_000;
 const outputBytesMax = 1024 * 1024;
 
@@ -25,8 +31,8 @@ export async function hasNeedrestart({
 }
 
 /**
- * Returns a source that asks for a reboot while services run replaced code. A run of needrestart
- * reads all processes, so the source keeps its answer until packages change.
+ * Returns a source that requests a reboot while services are running outdated code. needrestart
+ * scans every process, so the result is cached until packages change.
  */
 export function needrestartSource(now: () => number = () => performance.now()): Source {
   let last: { readonly changedAt: number; readonly until: number; readonly need: Need } | undefined;
@@ -34,7 +40,7 @@ export function needrestartSource(now: () => number = () => performance.now()): 
     name: needrestartName,
     async ask(context) {
       const changedAt = await packagesChangedAt(context.root);
-      // What needrestart finds without an update, it would find again after each reboot.
+      // Anything that needrestart reports without an update would reappear after every reboot.
       if (!(await isSinceBoot(context.root, changedAt))) return { needed: 'no' };
       if (last?.changedAt === changedAt && now() < last.until) return last.need;
       const obstacle = await packageObstacle(context.root);

@@ -3,17 +3,18 @@ import type { RivalContext } from './rivals.ts';
 import { runProgram } from './shell-command.ts';
 import { readSmallFile } from './small-file.ts';
 
-/** The service of the packages. */
+/** The unit that Lockstep's packages install. */
 const packaged = 'lockstep-reboot-agent.service';
 const systemctlMs = 10_000;
-/** States of a unit file that starts nothing after a reboot, unless another unit does. */
+/** Unit file states in which the unit doesn't start at boot, unless another unit pulls it in. */
 const lostStates = ['disabled', 'enabled-runtime', 'linked', 'linked-runtime', 'transient'];
 
 /**
- * Returns a warning if systemd runs the agent, but does not start it after a reboot: then nobody releases the slot of the
- * host. Never rejects.
+ * Returns a warning if the agent runs under systemd but won't start after a reboot, which would
+ * leave its slot unreleased. Never rejects.
  *
- * @param pid the process of the agent. Without one, the service of the packages is examined, if it is installed.
+ * @param pid the agent's process ID. If omitted, the packaged unit is checked, provided that it is
+ * installed.
  */
 export async function disabledService(
   context: RivalContext,
@@ -28,7 +29,7 @@ export async function disabledService(
   const properties = new Map(
     output.split('\n').map((line) => [line.replace(/=.*/, ''), line.replace(/^[^=]*=/, '')]),
   );
-  // The program that runs the agent may be a service itself, such as one for tests.
+  // The agent may just be a child process of some other service, such as a test runner.
   if (pid !== undefined && properties.get('MainPID') !== String(pid)) return undefined;
   const state = properties.get('UnitFileState') ?? '';
   const starters = ['WantedBy', 'RequiredBy', 'TriggeredBy'].map((name) => properties.get(name));

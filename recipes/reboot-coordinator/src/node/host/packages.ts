@@ -1,4 +1,7 @@
-/** Finds out whether dpkg or rpm is at work, or was interrupted. Takes no lock, so that no installation fails because of it. */
+/**
+ * Detects whether dpkg or rpm is running or was interrupted. Takes no locks, so it can't make an
+ * installation fail.
+ */
 import type { BigIntStats } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import type { Obstacle } from '../../agent/host.ts';
@@ -18,7 +21,7 @@ const lockFiles = [
 
 const databases = ['/var/lib/dpkg/status', '/var/lib/rpm/Packages', '/var/lib/rpm/rpmdb.sqlite'];
 
-/** The files that an installation changes, but no query. */
+/** The files that change during an installation, but not during a query. */
 export const packageFiles: readonly string[] = ['/boot/', ...databases];
 
 /** The states of dpkg(1) between "not installed" and "installed". */
@@ -31,7 +34,7 @@ export async function packagesChangedAt(root: string): Promise<number> {
   return Math.max(...files.map((file) => Number(file?.mtimeMs ?? 0)));
 }
 
-/** Returns whether a time of the wall clock lies in this boot, as far as the host can tell. */
+/** Returns whether a wall-clock time falls within the current boot, as far as the host can tell. */
 export async function isSinceBoot(root: string, at: number): Promise<boolean> {
   return at > Date.now() - ((await readUptimeMs(root)) ?? Date.now());
 }
@@ -61,7 +64,10 @@ async function installation(root: string): Promise<Obstacle | undefined> {
   return undefined;
 }
 
-/** Returns the id of the process that has locked a file for writing. @param locks the text of proc_locks(5). */
+/**
+ * Returns the ID of the process that has locked a file for writing. @param locks the text of
+ * proc_locks(5).
+ */
 async function holderOf(
   file: BigIntStats,
   locks: string,
@@ -71,7 +77,7 @@ async function holderOf(
   for (const [, pid = '', major, minor, inode] of rows) {
     if (inode !== String(file.ino)) continue;
     if (deviceNumber(BigInt(`0x${major}`), BigInt(`0x${minor}`)) === file.dev) return pid;
-    // On Btrfs and overlays, the list names another device than the file does.
+    // On Btrfs and overlayfs, `/proc/locks` reports a different device than `stat` does.
     for (const descriptor of await namesIn(root, `/proc/${pid}/fd`)) {
       const folder = await belowRoot(root, `/proc/${pid}/fd`);
       const open = await stat(`${folder}/${descriptor}`, { bigint: true }).catch(() => undefined);

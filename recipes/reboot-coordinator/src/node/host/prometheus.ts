@@ -48,7 +48,7 @@ interface ListedRule {
 
 export const answerMebibytesMax = 64;
 export const hasWarnings = 'the response has warnings';
-/** The longest time that Prometheus is expected to need for reading its data at a start. */
+/** The longest that Prometheus is expected to take to load its data at startup. */
 const replayMsMax = 3_600_000;
 
 /** Returns the alerting rules. @throws Error if the server does not list its rules. */
@@ -103,7 +103,7 @@ export async function readStart(
     const isOfStart = loadedAt > startedAt && loadedAt - startedAt <= replayMsMax;
     return { startedAt, readyAt: isOfStart ? loadedAt : startedAt };
   }
-  // vmalert has its start only among its metrics.
+  // vmalert exposes its start time only as a metric.
   const metrics = await optionalText(new URL('../../metrics', alertsUrl), signal);
   const [, seconds] = /^process_start_time_seconds (\S+)/m.exec(metrics) ?? [];
   if (seconds === undefined) return undefined;
@@ -111,7 +111,10 @@ export async function readStart(
   return { startedAt, readyAt: startedAt };
 }
 
-/** Returns an empty text if the server lacks the route, or a proxy hides it. @throws Error if the route fails. */
+/**
+ * Returns an empty string if the server lacks the route or a proxy hides it. @throws Error if the
+ * route fails.
+ */
 async function optionalText(url: URL, signal: AbortSignal): Promise<string> {
   const response = await httpRequest(url, { signal });
   if (isSuccess(response)) return textOf(response, answerMebibytesMax);

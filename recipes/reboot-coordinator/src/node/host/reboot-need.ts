@@ -16,7 +16,7 @@ export interface NeedOptions extends Omit<SourceContext, 'signal'> {
   /** Default: see `autoSources`. */
   readonly sources: readonly Source[] | undefined;
   readonly trials: GrubTrials | undefined;
-  /** Whether the boot id changes without a reboot of this machine. */
+  /** Whether the boot ID changes without a reboot of this machine. */
   readonly isRehearsal: boolean;
 }
 
@@ -24,7 +24,7 @@ const silent: Source = { name: debianSource.name, ask: async () => ({ needed: 'n
 
 export class RebootNeed {
   readonly #options: NeedOptions;
-  /** Keeps its last answer, so it must outlast a poll. */
+  /** Caches its last result, so it must persist across polls. */
   readonly #needrestart: Source = needrestartSource();
 
   constructor(options: NeedOptions) {
@@ -37,7 +37,7 @@ export class RebootNeed {
     return found.map((source) => (source.name === needrestartName ? this.#needrestart : source));
   }
 
-  /** Returns the need, without its target. */
+  /** Returns whether a reboot is needed, without the target version. */
   async ask(signal: AbortSignal): Promise<Need> {
     const { root, env, timeoutMs, trials } = this.#options;
     const heldBack = await trials?.heldBack();
@@ -49,7 +49,7 @@ export class RebootNeed {
     const need = await askAll(asked, { root, env, timeoutMs, signal });
     if (signal.aborted) return { needed: 'unknown', why: 'aborted' };
     if (need.needed === 'yes') return need;
-    // Nothing else would ever start it.
+    // Request a reboot for an untested kernel, because nothing else would ever boot it.
     const untried = await trials?.untried();
     if (untried !== undefined)
       return { needed: 'yes', reason: `the kernel ${untried} is installed` };

@@ -116,7 +116,7 @@ test('findRivals reports kured when its pod has log files', async (t) => {
   assert.match(await rivalsOf(root), /kured/);
 });
 
-test('needrestart is reported if it restarts services by itself, as it does by default on Ubuntu 24.04', async (t) => {
+test("needrestart is reported if it restarts services automatically, as it does by default on Ubuntu 24.04", async (t) => {
   const root = new FakeRoot(t);
   const { signal } = new AbortController();
   const isFound = async () =>

@@ -10,8 +10,8 @@ export interface RivalContext extends SystemContext {
 const systemctlMs = 10_000;
 
 /**
- * Returns a warning for each other program that may reboot this host or restart its services, with how to switch it off. Detects only the
- * common programs. Never rejects.
+ * Returns a warning for each other program that may reboot this host or restart its services,
+ * including how to disable it. Only detects common programs. Never rejects.
  */
 export async function findRivals(context: RivalContext): Promise<readonly string[]> {
   const found = await Promise.all([
@@ -49,7 +49,10 @@ async function updateDays({ root }: RivalContext): Promise<string | undefined> {
   return path && `${updateDaysText} (/${path})`;
 }
 
-/** Returns a warning if apt's timer is still switched off, as an agent that installs needs it. */
+/**
+ * Returns a warning if apt's timer is disabled, which is only appropriate if the agent installs the
+ * updates.
+ */
 export async function idleTimerText(context: SystemContext): Promise<string | undefined> {
   const { value = '0' } = await aptSetting(context.root, 'Unattended-Upgrade');
   if (value === '0' || (await isEnabled('apt-daily-upgrade.timer', context))) return undefined;
@@ -67,7 +70,10 @@ async function dnfTimer(context: RivalContext): Promise<string | undefined> {
   return undefined;
 }
 
-/** Returns the value of a setting of apt, by the last part of its name, and the file that sets it. */
+/**
+ * Looks up an apt setting by the last part of its name. Returns its value and the file that sets
+ * it.
+ */
 async function aptSetting(root: string, name: string): Promise<{ path?: string; value?: string }> {
   const folder = 'etc/apt/apt.conf.d';
   // apt ignores files with other names, such as backup copies.

@@ -1,4 +1,7 @@
-/** The check of each host with systemd: the services that ran before an update run after it. */
+/**
+ * The built-in check on systemd hosts: services that were running before an update must be running
+ * after it.
+ */
 import type { CheckResult, Services } from '../../agent/host.ts';
 import { namesText } from './sentence.ts';
 import { type SystemContext, showUnits, type Unit } from './systemd.ts';
@@ -21,12 +24,14 @@ const properties = [
   'ExecMainCode',
 ];
 
-/** A service that systemd has restarted counts as running after this time. Otherwise a loop of crashes would pass. */
+/**
+ * How long a restarted service must stay up to count as running. Otherwise a crash loop would pass.
+ */
 const settleMs = 15_000;
-/** The value of `ExecMainCode` for a process that has exited by itself. */
+/** The value of `ExecMainCode` for a process that exited rather than being killed. */
 const exited = '1';
 
-/** Returns the services that systemd starts at each boot, and that work now. */
+/** Returns the services that start at boot and are currently running. */
 export async function runningServices(context: SystemContext): Promise<Services> {
   const units = await showUnits(['*.service'], properties, context);
   if ('fault' in units) return units;
@@ -54,7 +59,10 @@ export async function checkServices(
   };
 }
 
-/** Generators enable the services of init scripts, containers and PostgreSQL's clusters anew at each boot. */
+/**
+ * Generators re-enable the services for init scripts, containers and PostgreSQL clusters at every
+ * boot.
+ */
 function isEnabled({ LoadState: load, UnitFileState: state = '' }: Unit): boolean {
   return load !== 'not-found' && ['enabled', 'enabled-runtime', 'generated'].includes(state);
 }
@@ -89,8 +97,8 @@ function hasJustRestarted(unit: Unit): boolean {
 }
 
 /**
- * Returns whether a service has done its work. A daemon that ends is dead, also with exit code 0, unless
- * a socket, a timer or the bus starts it again on demand.
+ * Returns whether a service has finished its work. A daemon that exits counts as dead even with
+ * exit code 0, unless a socket, a timer or D-Bus restarts it on demand.
  */
 function hasEndedByItself(unit: Unit): boolean {
   const isOver = unit.SubState === 'dead' || unit.SubState === 'exited';

@@ -95,7 +95,7 @@ export function failureOf({ how, lastWords }: CommandEnd): string {
   return lastOutput === '' ? how : `${how}: ${lastOutput}`;
 }
 
-/** Returns whether a command of the shell has run to its end. The shell exits with 126 or more if it has not. */
+/** The shell exits with 126 or higher if the command couldn't be run or was killed. */
 export function hasAnswered({ code }: CommandEnd): boolean {
   return code !== undefined && code < 126;
 }
@@ -184,7 +184,10 @@ class CapturedOutput {
 
 const loginNames = /^(LOCKSTEP|ETCDCTL)_(USER|PASSWORD|CERT|KEY|TLS_KEY)$/;
 
-/** Returns the environment for a command that somebody else has chosen: a policy, or a package. */
+/**
+ * Returns the environment for a command that comes from a policy or a package, which must not see
+ * our credentials.
+ */
 export function withoutLogin(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(env).filter(([name]) => !loginNames.test(name)));
 }

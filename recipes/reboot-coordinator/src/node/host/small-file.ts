@@ -27,7 +27,10 @@ export async function readSmallFile(
   }
 }
 
-/** Writes a file in one step, by default for its owner alone. After a power failure it has the old text or the new one. */
+/**
+ * Writes a file atomically, by default readable only by its owner. After a power failure, it has
+ * either the old or the new contents.
+ */
 export function writeSmallFile(path: string, text: string, mode = 0o600): Promise<void> {
   return replaceFile(path, text, { prepare: (file) => file.chmod(mode) });
 }

@@ -72,7 +72,7 @@ export const needsRestartingSource: Source = {
       return unknown(`${name}: program "${name}" not found; install yum-utils or set --source`);
     }
     let end = await runProgram([name, '-q', '-r'], { ...context, env });
-    // The programs of SUSE and of yum have no -q, and exit with 2 for an unknown option.
+    // The SUSE and yum versions don't support -q, and exit with 2 for an unknown option.
     if (end.code === 2) end = await runProgram([name, '-r'], { ...context, env });
     if (end.code === 1 && end.output.trim() === '') return unknown(`${name}: ${failureOf(end)}`);
     return answerOf(end, { name, yes: 1, reason: 'needs-restarting -r' });
@@ -140,8 +140,8 @@ export function parseSource(text: string): Source {
 }
 
 /**
- * Returns the default sources: the files of Debian and SUSE, which are cheap to check on any host, the
- * tool of the package manager, and needrestart.
+ * Returns the default sources: the Debian and SUSE marker files, which are cheap to check on any
+ * host, the package manager's own tool, and needrestart.
  */
 export async function autoSources({
   root,

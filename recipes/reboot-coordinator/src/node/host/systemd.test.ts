@@ -95,7 +95,7 @@ for (const [what, unit, isGreen] of [
   ['was restarted long ago', { NRestarts: '2', ActiveEnterTimestampMonotonic: '-20000000' }, true],
   ['has just been restarted', { NRestarts: '2', ActiveEnterTimestampMonotonic: '9e15' }, false],
 ] as const) {
-  test(`after the reboot, a service that ${what} is ${isGreen ? 'green' : 'red'}`, async (t) => {
+  test(`after the reboot, a service that ${what} is ${isGreen ? 'healthy' : 'unhealthy'}`, async (t) => {
     const { show, host } = systemd(t);
     show(unit);
     const result = await host.checkServices(['web.service'], signal);
@@ -144,7 +144,7 @@ test('a host without systemd has no checks', async (t) => {
   assert.equal((await refusing.abilities()).refusesCommands, true);
 });
 
-test('until the boot has finished, a host is red, is not ready, and names the job', async (t) => {
+test("until the boot has finished, a host is unhealthy, is not ready, and names the job", async (t) => {
   const { root, host } = systemd(t, { checks: ['command:true'] });
   root.write(
     'list-jobs',
@@ -201,7 +201,7 @@ for (const [what, list, isDone] of [
   });
 }
 
-test('a logind that does not answer stops the drain and the reboot, unless the host has no D-Bus', async (t) => {
+test("an unresponsive logind prevents the drain and the reboot, unless the host has no D-Bus", async (t) => {
   const { root, show, host } = systemd(t);
   root.write('reboot');
   show({ Id: 'dbus.socket' });

@@ -1,4 +1,4 @@
-/** Questions to the service manager of a host. */
+/** Queries the host's systemd. */
 import { hasPath } from './host-files.ts';
 import { namesText } from './sentence.ts';
 import { failureOf, isOnPath, runProgram } from './shell-command.ts';
@@ -10,7 +10,7 @@ export interface SystemContext {
   readonly signal: AbortSignal;
 }
 
-/** An answer of a program, or why there is none. */
+/** A program's output, or why it failed. */
 export type Answer<Value> = { readonly value: Value } | { readonly fault: string };
 
 export type Unit = Readonly<Record<string, string | undefined>>;
@@ -19,12 +19,15 @@ export type Unit = Readonly<Record<string, string | undefined>>;
 const timeoutMs = 30_000;
 const outputBytesMax = 4 * 1024 * 1024;
 
-/** Returns whether systemd runs the host, and the agent has its programs. An agent in a container may lack them. */
+/**
+ * Returns whether the host runs systemd and its tools are available, which they may not be in a
+ * container.
+ */
 export async function hasSystemd({ root, env }: Omit<SystemContext, 'signal'>): Promise<boolean> {
   return (await hasPath(root, '/run/systemd/system')) && (await isOnPath('systemctl', env));
 }
 
-/** Runs a program of systemd. Returns its whole output, without colours or shortened columns. */
+/** Runs a systemd tool and returns its full output, without colors or truncated columns. */
 export async function ask(
   words: readonly string[],
   { env, signal }: SystemContext,
@@ -50,7 +53,7 @@ export async function showUnits(
   return { value: blocks.map(unitIn) };
 }
 
-/** A boot has finished when systemd has reached these targets, or given them up. */
+/** The boot is complete once systemd has reached these targets or given up on them. */
 const bootTargets = ['multi-user.target', 'boot-complete.target'];
 
 /** Returns why the boot does not count as finished; undefined if it has finished. */
@@ -67,12 +70,15 @@ export async function whyBooting(context: SystemContext): Promise<string | undef
   return `the host is still booting: systemd is starting ${namesText(running) || target.unit}`;
 }
 
-/** Returns whether systemd can be asked. `systemctl` ignores commands in what it takes for a chroot. */
+/**
+ * Returns whether systemd can be queried. `systemctl` ignores commands if it thinks it is in a
+ * chroot.
+ */
 export async function reachesSystemd(context: SystemContext): Promise<boolean> {
   return (await hasSystemd(context)) && !/^offline$/m.test(await systemState(context));
 }
 
-/** Returns true also if systemd does not answer. */
+/** Also returns true if systemd doesn't respond. */
 export async function isStopping(context: SystemContext): Promise<boolean> {
   return !/^(running|degraded|starting)$/m.test(await systemState(context));
 }

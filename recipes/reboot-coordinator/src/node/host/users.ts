@@ -35,7 +35,7 @@ async function logindSessions(options: CommandOptions): Promise<string[]> {
   // The columns of the list depend on the version of systemd.
   const properties = ['Id', 'Name', 'TTY', 'Class', 'State'].map((name) => `--property=${name}`);
   const shown = await runProgram(['loginctl', 'show-session', ...properties, ...ids], options);
-  // A session may have ended since. Then take all for users; the next poll tells.
+  // A session may have just ended. Treat them all as users until the next poll.
   if (shown.code !== 0) return listed;
   return shown.output.split(/^(?=Id=)/m).flatMap((text) => {
     const property = (name: string): string =>
@@ -45,7 +45,7 @@ async function logindSessions(options: CommandOptions): Promise<string[]> {
   });
 }
 
-/** Classes of sessions of service managers, cron jobs and login screens. */
+/** The session classes of service managers, cron jobs and login screens. */
 const notUsers = /^(manager|background|greeter|lock-screen|none)/;
 
 function linesOf({ output }: CommandEnd): string[] {

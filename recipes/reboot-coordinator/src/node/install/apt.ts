@@ -1,4 +1,4 @@
-/** Updates through `unattended-upgrade`, whose settings choose the packages. */
+/** Installs updates with `unattended-upgrade`, whose configuration selects the packages. */
 
 import { mkdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -21,11 +21,14 @@ const plain = {
   LC_ALL: 'C.UTF-8',
   LANGUAGE: '',
   DEBIAN_FRONTEND: 'noninteractive',
-  // Its hook would restart services after each step of an installation, and even in a dry run.
+  // needrestart's apt hook would restart services after each installation step, even in a dry run.
   NEEDRESTART_SUSPEND: '1',
 };
 
-/** After a power failure, apt refuses to work until dpkg has finished its steps, and the dependencies fit again. */
+/**
+ * After a power failure, apt refuses to run until dpkg has finished and broken dependencies are
+ * fixed.
+ */
 const installation = `if ls /var/lib/dpkg/updates | grep -q '^[0-9]' || dpkg --audit | grep -q .; then
   dpkg --force-confold --configure -a
   apt-get --yes --fix-broken --no-remove -o Dpkg::Options::=--force-confold install
@@ -37,7 +40,7 @@ interface Plan extends DryRun {
   readonly prompting: readonly string[];
 }
 
-/** @param folder keeps apt's additional settings, and the packages that the last list has skipped. */
+/** @param folder stores the extra apt settings, and the packages skipped in the last listing. */
 export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
   const env = { ...given, ...plain };
   const skippedFile = 'skipped';
@@ -95,7 +98,7 @@ export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
 
   return {
     async refresh(signal) {
-      // By default, a repository that is away is only a warning.
+      // By default, an unreachable repository is only a warning.
       const end = await run('apt-get -qq -o APT::Update::Error-Mode=any update', signal);
       return end.code === 0 ? undefined : `apt-get update: ${failureOf(end)}`;
     },
@@ -131,7 +134,7 @@ export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
   };
 }
 
-/** apt reads the file of `APT_CONFIG` first, and its own files add to the lists. */
+/** apt reads the `APT_CONFIG` file first, and its own files then append to the lists. */
 function settingsFor(skipped: readonly string[], usersFile: string | undefined): string {
   const patterns = skipped
     .map(packageName)

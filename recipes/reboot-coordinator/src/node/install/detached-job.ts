@@ -8,26 +8,29 @@ import { oneLine } from '../host/sentence.ts';
 import { readSmallFile, writeSmallFile } from '../host/small-file.ts';
 
 export interface JobOptions {
-  /** Keeps what a later run of the agent needs to find the job. */
+  /** Stores the state that a restarted agent needs to find the job. */
   readonly folder: string;
   readonly bootId: () => Promise<string>;
-  /** systemd kills all processes of a service that stops, so the job then gets a scope of its own. */
+  /**
+   * systemd kills all of a service's processes when it stops, so under systemd the job gets its own
+   * scope.
+   */
   readonly hasSystemd: () => Promise<boolean>;
 }
 
 export interface Job {
   readonly words: readonly string[];
   readonly env: NodeJS.ProcessEnv;
-  /** A line of the shell that runs if the program exits with 0. Its own exit code is ignored. */
+  /** A shell command to run if the program exits with 0. Its own exit code is ignored. */
   readonly afterSuccess?: string | undefined;
 }
 
 export interface JobEnd {
   /** Undefined if the job was killed. */
   readonly code: number | undefined;
-  /** The end of its output, and where the rest is. */
+  /** The end of its output, and the path of the full log. */
   readonly lastWords: string;
-  /** When the job first began, also if a power failure has interrupted it. */
+  /** When the job first started, even if a power failure has interrupted it since. */
   readonly startedAt: number;
 }
 
@@ -41,7 +44,7 @@ const lookMs = 500;
 const logBytes = 600;
 const logLines = 3;
 
-/** The agent's own mask would hide the files of packages from other users. */
+/** The agent's own umask would make installed files unreadable to other users. */
 function scriptOf({ afterSuccess = ':' }: Job): string {
   return `umask 022
 folder=$1
@@ -83,7 +86,7 @@ export class DetachedJob {
   async isRunning(): Promise<boolean> {
     const [started, pid] = [await this.#started(), await this.#number('pid')];
     if (pid === undefined || started?.bootId !== (await this.#options.bootId())) return false;
-    // Another process may have got the id, and a process that has ended has no command line.
+    // The PID may have been reused, and a process that has exited has no command line.
     const line = await readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '');
     return line.includes(join(this.#options.folder, 'run'));
   }

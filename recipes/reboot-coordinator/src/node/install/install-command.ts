@@ -1,4 +1,7 @@
-/** Updates through a command of the operator. `LOCKSTEP_PHASE` tells it whether to `list` or to `install` them. */
+/**
+ * Installs updates with a user-supplied command. `LOCKSTEP_PHASE` tells it whether to `list` or
+ * `install` them.
+ */
 import { oneLine } from '../host/sentence.ts';
 import { failureOf, runShell } from '../host/shell-command.ts';
 import { endText, listBytesMax, listMsMax, type PackageSystem } from './package-system.ts';
@@ -19,7 +22,7 @@ export function installCommand(line: string, env: NodeJS.ProcessEnv): PackageSys
         .split('\n')
         .map((one) => one.trim())
         .filter(Boolean);
-      // A command that ignores the phase, or prints messages, must not be taken at its word.
+      // Validate the output, in case the command ignores the phase or prints other messages.
       const wrong = packages.find((one) => !/^[!-<>-~]{1,100}=[!-~]{1,100}$/.test(one));
       if (wrong === undefined) return { packages };
       const fault = `the update list contains a line that is not NAME=VERSION: ${oneLine(wrong, 100)}`;

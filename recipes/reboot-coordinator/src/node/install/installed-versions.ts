@@ -1,7 +1,7 @@
 /**
- * Reads installed versions from the database of dpkg or rpm. It also finds downgrades and removals
- * there, because a package on hold is not pending again. An install command may write versions in
- * its own way, so those are detected against what the database had right after the installation.
+ * Reads installed versions from the dpkg or rpm database. This also detects downgrades and
+ * removals, because a held package never shows up as pending again. An install command may format
+ * versions its own way, so the baseline is what the database had right after the installation.
  */
 import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
@@ -57,7 +57,7 @@ interface Installed {
 
 /** A line of the file. */
 interface Note {
-  /** The package as `name=version`, in the words of the list of updates. */
+  /** The package as `name=version`, spelled as in the list of updates. */
   readonly listed: string;
   readonly version: string;
   readonly at: number;
@@ -72,7 +72,7 @@ export interface InstalledVersionsOptions {
   readonly env: NodeJS.ProcessEnv;
 }
 
-/** The versions that the installations of the last week have brought. */
+/** Tracks the versions installed in the past week. */
 export class InstalledVersions {
   readonly #options: InstalledVersionsOptions;
 
@@ -124,7 +124,7 @@ export class InstalledVersions {
     }
     if (downgraded.length + removed.length === 0 || !(await report({ downgraded, removed })))
       return;
-    // On a full disk, the next look reports the packages again.
+    // If the disk is full, the next check reports the packages again.
     await this.#write(kept).catch(() => {});
   }
 
@@ -189,7 +189,8 @@ export class InstalledVersions {
             installed.set(key, { version, database, isComplete });
         }
       }
-      // A host has its packages in one database, although it may have the program for the other.
+      // A host's packages are all in one database, even if it also has the other package manager's
+      // tools.
       if (installed.size > 0) return installed;
     }
     return undefined;

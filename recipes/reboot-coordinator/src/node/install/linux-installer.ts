@@ -33,7 +33,10 @@ export interface InstallerOptions {
 
 const refreshEveryMs = 3_600_000;
 const retryMs = 5 * 60_000;
-/** A look for updates takes the lock of dpkg, which would fail the next command of a script. */
+/**
+ * Checking for updates acquires the dpkg lock, which could make a running script's next command
+ * fail.
+ */
 const quietMs = 2 * 60_000;
 
 /** Parses `apt` or `command:LINE`. @throws PolicyError */
@@ -49,7 +52,9 @@ export class LinuxInstaller implements Installer {
   readonly #options: InstallerOptions;
   #refreshAt = Number.NEGATIVE_INFINITY;
   #wasRefreshOk = false;
-  /** Why the last refresh has failed. A single failure after a success is ordinary, and is not kept. */
+  /**
+   * Why the last refresh failed. A single failure after a success is routine and isn't recorded.
+   */
   #fault: string | undefined;
   #listed: { readonly stamp: string; readonly pending: PendingUpdates } | undefined;
   #stopped: readonly string[] = [];
@@ -118,10 +123,10 @@ export class LinuxInstaller implements Installer {
     try {
       const stopped = this.#stopped;
       const { words, env: own } = await system.installation(packages, stopped);
-      // The restart is part of the job, because it may end the agent.
+      // The restart is part of the job, because it may kill the agent.
       const afterSuccess = (await restartsServices?.()) ? restartServices : undefined;
       const program = { words, env: { ...env, ...own }, afterSuccess };
-      // After a restore of the store, the number of a slot can come again.
+      // Slot IDs can repeat after the store is restored.
       const end = await job.run(`${grant} ${packages}`, program, signal);
       if (end === undefined) return { isDone: false, why: 'aborted', hasBegun: true };
       this.#ownChangeAt = await system.changedAt();
@@ -145,7 +150,7 @@ export class LinuxInstaller implements Installer {
   async #unquiet(): Promise<Obstacle | undefined> {
     const { system, root } = this.#options;
     const changedAt = await system.changedAt();
-    // A clock that was set back must not make the wait endless.
+    // A clock that jumps backward must not make the wait endless.
     const isRecent = Math.abs(Date.now() - changedAt) < quietMs;
     if (!isRecent || changedAt === this.#ownChangeAt || !(await isSinceBoot(root, changedAt)))
       return undefined;

@@ -10,13 +10,16 @@ export interface Outcome {
 
 /** The part of an installer that differs between systems. */
 export interface PackageSystem {
-  /** Asks the repositories for updates. @returns why that has failed. */
+  /** Refreshes the package lists from the repositories. @returns the error, if any. */
   refresh(signal: AbortSignal): Promise<string | undefined>;
   /** Returns when the files behind `list` last changed, in milliseconds since 1970; 0 if unknown. */
   changedAt(): Promise<number>;
-  /** Downloads the updates. Leaves out the stopped packages, each as `name=version`, if it can. */
+  /** Downloads the updates, skipping the blocked packages (given as `name=version`) if possible. */
   list(stopped: readonly string[], signal: AbortSignal): Promise<PendingUpdates>;
-  /** Returns the program that installs the listed packages, and its additional variables. @throws Error */
+  /**
+   * Returns the program that installs the listed packages, and its extra environment variables.
+   * @throws Error
+   */
   installation(packages: readonly string[], stopped: readonly string[]): Promise<Job>;
   resultOf(end: JobEnd, outcome: Outcome, signal: AbortSignal): Promise<InstallResult>;
 }

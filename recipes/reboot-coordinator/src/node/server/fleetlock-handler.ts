@@ -115,8 +115,8 @@ async function respond(fleetLock: FleetLock, context: CallContext): Promise<Flee
     const value = `FleetLock does not support ${request.method}; use POST`;
     return { status: 405, kind: 'method_not_allowed', value };
   }
-  // Browsers add this header to each POST of a page. A host name of the page may point to this server, so the page may
-  // send any other header, too.
+  // Browsers add this header to every POST. A web page's hostname may resolve to this server, in
+  // which case the page could send any other header too.
   if (request.headers.origin !== undefined) {
     const value =
       'the request came from a web page (it has an "origin" header); only FleetLock clients may request or release slots';
@@ -164,8 +164,8 @@ function send(
     response.end(body);
     return;
   }
-  // Respond without waiting for the rest of the body. Discard a short rest: closing a socket with unread data would
-  // reset the connection, and the client might lose the response.
+  // Respond without waiting for the rest of the body, but discard a short remainder: closing a
+  // socket with unread data resets the connection, and the client might lose the response.
   response.setHeader('connection', 'close');
   let rest = 0;
   request.on('data', (chunk: Buffer) => {

@@ -23,15 +23,19 @@ const lookEveryMs = 15_000;
 /** Longer than the reboot of a host that runs the only member. */
 const outageMs = 5 * 60_000;
 /**
- * Without the store, no process knows whether another one has reported the outage. The first two report at once, because
- * one of them may have died with the store. Each further process waits this much longer than the one before.
+ * Without the store, a process can't tell whether another has reported the outage. The first two
+ * report immediately, because one may have died with the store. Each of the others waits this much
+ * longer than the previous one.
  */
 const turnMs = 30 * 60_000;
 
 /** What this process knew when the store last worked. */
 interface Contact {
   readonly at: number;
-  /** How many turns this process waits, by its place among the candidates for the coordinator. */
+  /**
+   * How many `staggerMs` intervals this process waits, based on its position among the coordinator
+   * candidates.
+   */
   readonly turn: number;
   /** Identifies the coordinator's term, and with it the next outage. */
   readonly term: string;
@@ -51,7 +55,9 @@ export class Messenger {
   readonly #options: MessengerOptions & { readonly fleet: string; readonly identity: string };
   #webhooks = new Map<string, Webhook>();
   #contact: Contact | undefined;
-  /** The contact whose end each webhook has been told of. */
+  /**
+   * The outage that each webhook has been notified of, identified by the last contact before it.
+   */
   readonly #reported = new WeakMap<Webhook, Contact>();
   #lastTrouble = '';
 
@@ -87,7 +93,7 @@ export class Messenger {
     }
   }
 
-  /** Reads the webhooks. @returns why the store does not work. */
+  /** Reads the webhooks. @returns why the store is unavailable, if it is. */
   async #look(signal: AbortSignal): Promise<string | undefined> {
     const client = this.#client;
     try {
@@ -105,7 +111,7 @@ export class Messenger {
       return undefined;
     } catch (error) {
       if (!(error instanceof LockstepError) || isClosed(error)) throw error;
-      // The coordinator reports a store that is away.
+      // The coordinator already reports an unreachable store.
       if (error instanceof DeniedError)
         this.#trouble(
           `cannot send notifications because the user is not allowed to read ${this.#keys.webhooks}`,
@@ -150,7 +156,7 @@ export class Messenger {
     };
   }
 
-  /** Tries each webhook once, and again after the next look until all have accepted the message. */
+  /** Tries each webhook once per poll until all of them have accepted the message. */
   async #reportOutage(fault: string, signal: AbortSignal): Promise<void> {
     const contact = this.#contact;
     if (contact === undefined) return;

@@ -40,7 +40,7 @@ export interface Notification {
   readonly reason?: string | undefined;
 }
 
-/** @param key the key of the history row, which becomes the id of the notification. */
+/** @param key the key of the history row, which becomes the ID of the notification. */
 export function notificationOf(fleet: string, key: string, entry: HistoryEntry): Notification {
   const { kind, by, host, name, group, grant, version, reason, at } = entry;
   return {

@@ -58,7 +58,10 @@ const serverPriority = 10;
 const stopMsMax = 5_000;
 /** `/healthz` returns 503 if the store has not responded for this time. */
 const contactMsMax = 15_000;
-/** `/healthz` returns 503 for this time after the store has refused the user. The next attempt is at most a minute later. */
+/**
+ * How long `/healthz` returns 503 after the store denies access. The next attempt is at most a
+ * minute later.
+ */
 const refusalMs = 70_000;
 
 /** Serves FleetLock, `/metrics` and `/healthz` on one port, and runs a coordinator and webhooks. */
@@ -76,7 +79,7 @@ export class RebootServer {
   readonly #over = new AbortController();
   readonly #work: Promise<unknown>;
   #stopped: Promise<void> | undefined;
-  /** When the store has last refused this process as coordinator or as sender of webhooks. */
+  /** When the store last denied this process access as a coordinator or webhook sender. */
   #refusedAt = Number.NEGATIVE_INFINITY;
 
   /**

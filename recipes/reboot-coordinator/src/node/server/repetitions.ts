@@ -11,7 +11,10 @@ const endings: readonly HistoryKind[] = [
   'confirmed',
 ];
 
-/** Detects rows that say the same as one of the last 24 hours, such as those of a host whose drain always fails. */
+/**
+ * Detects history rows that repeat one from the last 24 hours, such as those of a host whose drain
+ * always fails.
+ */
 export class Repetitions {
   readonly #sent = new Map<string, HistoryEntry>();
 
@@ -20,7 +23,10 @@ export class Repetitions {
     return last !== undefined && entry.at - last.at < repeatAfterMs;
   }
 
-  /** Records a row. One that ends a reboot or a problem makes the earlier rows of its host, group or fleet new again. */
+  /**
+   * Records a row. One that ends a reboot or a problem resets deduplication for its host, group or
+   * fleet.
+   */
   add(entry: HistoryEntry): void {
     const { kind, host, group } = entry;
     if (!endings.includes(kind)) {
@@ -37,7 +43,7 @@ export class Repetitions {
 }
 
 function nameOf({ kind, host, group, version, reason }: HistoryEntry): string {
-  // The error of a drain often tells a time or a process id.
+  // Drain errors often contain a timestamp or a process ID.
   const cause = kind === 'given back' ? reason?.replace(/\b\d+\b/g, '') : reason;
   return JSON.stringify([kind, host, group, version, cause]);
 }

@@ -9,16 +9,16 @@ import { type Fault, httpPost } from './webhook-post.ts';
 
 const answerMsMax = 15_000;
 
-/** Sends a message that only shows that a webhook works. @returns why it was not accepted. @throws InvalidError */
+/** Sends a test message to a webhook. @returns why it was not accepted. @throws InvalidError */
 export async function sendTrialMessage(url: string): Promise<string | undefined> {
   return (await postTrial(url))?.why;
 }
 
 /**
- * Sends a trial message to each of these webhooks that is new or has failed, so that a repeated
- * command sends nothing. Records the failures.
+ * Sends a test message to each webhook that is new or failing, so that repeating the command sends
+ * nothing. Records any failures.
  * @param set stores the webhooks.
- * @returns what has failed.
+ * @returns a message for each failure.
  */
 export async function tryWebhooks(
   client: Client,
@@ -26,7 +26,7 @@ export async function tryWebhooks(
   set: () => Promise<void>,
 ): Promise<string[]> {
   const keys = new FleetKeys();
-  // The user may lack the right to read them.
+  // The user may not have permission to read them.
   const stored = await readWebhooks(client, keys, {}).catch(() => undefined);
   const trials = await Promise.all(
     urls.map(webhookUrl).map(async (url) => {

@@ -30,12 +30,15 @@ function slackText(text: string): string {
   return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
 }
 
-/** Google Chat and Teams have no escape for the brackets of a mention or a link. */
+/**
+ * Substitutes lookalikes, because Google Chat and Teams can't escape the angle brackets that mark
+ * mentions and links.
+ */
 function withoutTags(text: string): string {
   return text.replaceAll('<', '‹').replaceAll('>', '›');
 }
 
-/** Escapes the characters that make a link with another text. */
+/** Escapes Markdown link syntax, which could disguise a URL. */
 function markdownText(text: string): string {
   return text.replace(/[\\[\]]/g, '\\$&');
 }

@@ -10,7 +10,7 @@ export type Post = (
   signal: AbortSignal,
 ) => Promise<Fault | undefined>;
 
-/** Discord's URL without a version gives milliseconds where the standard has seconds. */
+/** Discord's unversioned API reports `Retry-After` in milliseconds rather than seconds. */
 const retryAfterMsMax = 60_000;
 
 export const httpPost: Post = async (url, message, signal) => {
@@ -38,7 +38,7 @@ export interface Fault {
   readonly retryAfterMs?: number | undefined;
 }
 
-/** Parses seconds or a date. At most a minute, so that a wrong header does not stop the messages. */
+/** Parses seconds or a date, capped at a minute so that a bad header can't hold up messages. */
 function retryAfterIn(header: string | undefined): number | undefined {
   if (header === undefined) return undefined;
   const seconds = Number(header);

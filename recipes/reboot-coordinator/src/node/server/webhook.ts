@@ -24,7 +24,10 @@ export interface WebhookSettings {
   readonly backoffMs: number;
   readonly backoffMaxMs: number;
   readonly onTrouble: (message: string) => void;
-  /** For a new URL, the revision after which rows are sent. Default: that at the start of this process. */
+  /**
+   * For a new URL, the revision after which rows are sent. Defaults to the revision at process
+   * startup.
+   */
   readonly since?: number | undefined;
   readonly post?: Post | undefined;
 }
@@ -34,7 +37,7 @@ const pageRows = 200;
 /** The delay after an event, to read further events in the same request. */
 const gatherMs = 100;
 const retryMs = 1_000;
-/** A shorter failure is not recorded, because the message will probably arrive. */
+/** Failures shorter than this aren't recorded, because the message will probably still arrive. */
 const lateMs = 30_000;
 /** A process that cannot reach the receiver for this time lets another one try. */
 const giveWayMs = 2 * 60_000;
@@ -50,7 +53,7 @@ export const webhookDefaults = {
  * so that another process can continue from there.
  */
 export class Webhook {
-  /** The name of the election of the process that sends to this URL. */
+  /** The name of the election that chooses this URL's sender. */
   readonly election: string;
   readonly #url: URL;
   readonly #client: Client;
@@ -157,7 +160,7 @@ export class Webhook {
     return first;
   }
 
-  /** Returns the revision at the start of this process. Until now, the store may have refused the user. */
+  /** Returns the revision at process startup. The store may have been denying access since then. */
   async #revisionAtStart(current: number, signal: AbortSignal): Promise<number> {
     const clock = new FleetClock(this.#client);
     await clock.sync({ signal });
@@ -259,7 +262,7 @@ export class Webhook {
         return true;
       }
       this.#failed++;
-      // A store that is away must not make a message arrive twice.
+      // An unreachable store must not cause a duplicate message.
       if (fault.isPermanent || clock.now() >= startedAt + lateMs)
         await this.#record.failed(fault, this.#identity, { signal }).catch(() => {});
       const where = `"${message.kind}" notification to ${this.#url.origin}`;

@@ -1,4 +1,4 @@
-/** Keeps GRUB away from a kernel that has failed or is stopped, after trial boots have ended. */
+/** Keeps GRUB from booting a failed or blocked kernel after trial boots are disabled. */
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { entryOf, grubKernel, kernelOfEntry, readConfig } from '../host/grub.ts';
@@ -8,16 +8,18 @@ import { runningKernel } from '../host/kernels.ts';
 import { writeSmallFile } from '../host/small-file.ts';
 import { environmentPath, readEnvironment, type Variables } from './grub-environment.ts';
 
-/** GRUB reads this file before the settings of trials, which override it. */
+/** GRUB reads this file before the trial boot settings, which override it. */
 const pinPath = '/etc/default/grub.d/zz-before-lockstep.cfg';
 
-/** Returns the kernel whose trial has ended in a boot of another one. */
+/** Returns the kernel whose trial boot ended with the host running a different one. */
 export function endedTrial(variables: Variables, running: string): string | undefined {
   const { lockstep_trial: trial, next_entry: next } = variables;
   return !trial || next || trial === running ? undefined : trial;
 }
 
-/** Returns the bad kernel that heads the menu, so that GRUB would start it without trials. */
+/**
+ * Returns the bad kernel if it is first in the menu, where GRUB would boot it without trial boots.
+ */
 export async function badFirstKernel(root: string): Promise<string | undefined> {
   const path = join(root, environmentPath);
   const variables = await readEnvironment(path).catch((): Variables => ({}));
@@ -27,7 +29,9 @@ export async function badFirstKernel(root: string): Promise<string | undefined> 
   return kernelOfEntry(await readConfig(root), '0') === bad ? bad : undefined;
 }
 
-/** Makes the kept kernel the default for as long as the bad one is the newest. @throws Error */
+/**
+ * Pins the last good kernel as the default for as long as the bad one is the newest. @throws Error
+ */
 export async function avoidKernel(root: string, bad: string | undefined): Promise<void> {
   const path = join(root, pinPath);
   if (bad === undefined) return rm(path, { force: true });
@@ -37,7 +41,7 @@ export async function avoidKernel(root: string, bad: string | undefined): Promis
   const entry = entryOf(config, good);
   if (entry === undefined) return rm(path, { force: true });
   const boot = join(root, 'boot');
-  // The package of each later kernel runs this script, so the choice ends without an agent.
+  // Installing a newer kernel reruns this script, so the pin is lifted even without an agent.
   const script = `# Written by Lockstep when trial boots ended. It has no effect once a newer kernel is installed.
 if [ "$(ls ${quoted(boot)}/vmlinuz-* | sort -V | tail -n 1)" = ${quoted(`${boot}/vmlinuz-${bad}`)} ] &&
   [ -e ${quoted(`${boot}/vmlinuz-${good}`)} ]; then
@@ -52,7 +56,7 @@ export async function isOwnChoice(root: string, entry: string): Promise<boolean>
   return (await textOf(root, pinPath)).includes(`GRUB_DEFAULT=${quoted(entry)}`);
 }
 
-/** Says which kernel GRUB starts after trials have ended. */
+/** Describes which kernel GRUB will boot now that trial boots are disabled. */
 export async function trialsEndedText(root: string): Promise<string> {
   const [bad, next] = [await badFirstKernel(root), await grubKernel(root)];
   if (bad === undefined) return 'trial boots disabled; GRUB will now boot the newest kernel';

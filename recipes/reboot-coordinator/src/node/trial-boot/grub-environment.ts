@@ -7,7 +7,7 @@ export const environmentPath = '/boot/grub/grubenv';
 
 const header = '# GRUB Environment Block\n';
 
-/** @throws Error if the file is missing or no such block. */
+/** @throws Error if the file is missing or isn't a GRUB environment block. */
 export async function readEnvironment(path: string): Promise<Variables> {
   const text = await readFile(path, 'latin1');
   if (!text.startsWith(header))
@@ -22,8 +22,9 @@ export function variablesIn(text: string): Variables {
 }
 
 /**
- * Sets variables, and removes those that are undefined. Writes in place, as GRUB does: `grub-editenv` empties the file
- * first, and GRUB does not read the journal of a file system after a power failure.
+ * Sets variables and removes those that are undefined. Writes in place, as GRUB does, because
+ * `grub-editenv` truncates the file first and GRUB doesn't replay the file system journal after a
+ * power failure.
  * @throws Error if the block is full or cannot be written.
  */
 export async function changeEnvironment(path: string, change: Variables): Promise<void> {

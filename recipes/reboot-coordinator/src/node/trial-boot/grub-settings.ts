@@ -1,4 +1,7 @@
-/** Switches trial boots on and off in GRUB. After a power failure at any step, the host boots, and the next call goes on. */
+/**
+ * Enables and disables trial boots in GRUB. After a power failure at any step, the host still boots
+ * and the next call finishes the job.
+ */
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -77,7 +80,7 @@ export async function switchTrialsOn(context: SystemContext): Promise<boolean> {
   if (why !== undefined) throw new Error(`this host does not support trial boots because ${why}`);
   const running = await runningKernel(root);
   try {
-    // First, because it marks the other changes as those of Lockstep.
+    // Do this first, because it marks the other changes as Lockstep's.
     const { lockstep_newest: newest = running } = await readEnvironment(environment);
     await changeEnvironment(environment, { lockstep_newest: newest });
     await mkdir(dirname(path), { recursive: true });

@@ -1,10 +1,11 @@
 /**
- * Boots new kernels on trial. The state is in GRUB's environment block:
- * - `saved_entry`: the kernel that was kept. Each ordinary boot starts it.
- * - `next_entry`: the kernel of the next boot. GRUB clears the variable before it starts that kernel.
+ * Gives new kernels a trial boot. The state is in GRUB's environment block:
+ * - `saved_entry`: the kernel that was kept, which every normal boot uses.
+ * - `next_entry`: the kernel for the next boot only. GRUB clears it before starting that kernel.
  * - `lockstep_trial`: the kernel that is on trial.
  * - `lockstep_newest`: the newest kernel that was ever kept.
- * - `lockstep_bad`: the last kernel that has failed or was stopped. Only the end of trials reads it.
+ * - `lockstep_bad`: the last kernel that failed or was blocked. Only read when disabling trial
+ *   boots.
  */
 import { join } from 'node:path';
 import type { HookResult, Obstacle, TrialBoot } from '../../agent/host.ts';
@@ -32,7 +33,7 @@ export class GrubTrials implements TrialBoot {
     this.#path = join(root, environmentPath);
   }
 
-  /** Gives these kernels no trial. */
+  /** Excludes these kernels from trial boots. */
   holdBack(versions: readonly string[]): void {
     this.#stopped = versions;
   }
@@ -45,13 +46,16 @@ export class GrubTrials implements TrialBoot {
     return endedTrial(await this.#variables(), await runningKernel(this.#root));
   }
 
-  /** Returns the installed kernel that waits for its trial. */
+  /** Returns the installed kernel that is awaiting its trial boot. */
   async untried(): Promise<string | undefined> {
     const kernel = await this.#newKernel();
     return this.isStopped(kernel) ? undefined : kernel;
   }
 
-  /** Returns the installed kernel that would wait for its trial if it were not stopped, and notes it. */
+  /**
+   * Returns the installed kernel that would get a trial boot if it weren't blocked, and records it
+   * as bad.
+   */
   async heldBack(): Promise<string | undefined> {
     const kernel = await this.#newKernel();
     if (!this.isStopped(kernel)) return undefined;
@@ -63,7 +67,7 @@ export class GrubTrials implements TrialBoot {
     return kernel !== undefined && this.#stopped.includes(kernel);
   }
 
-  /** A kernel that an operator has left for an older one is not new. */
+  /** A kernel that an operator has rolled back from doesn't count as new. */
   async #newKernel(): Promise<string | undefined> {
     const [kernels, { lockstep_newest: kept }] = [
       await readKernels(this.#root),
@@ -93,7 +97,10 @@ export class GrubTrials implements TrialBoot {
     };
   }
 
-  /** Prepares a reboot: into an untried kernel for once, or during a trial back into the kept one. */
+  /**
+   * Prepares a one-time boot into an untested kernel or, during a trial boot, a return to the
+   * previous one.
+   */
   arm(): Promise<HookResult> {
     return this.#change(async () => {
       if (await this.isOnTrial()) {
@@ -109,13 +116,13 @@ export class GrubTrials implements TrialBoot {
       const [saved, next] = [entryOf(config, running), entryOf(config, newest)];
       if (next === undefined)
         throw new Error(`${newest} is missing from the GRUB menu; run update-grub`);
-      // An operator has ordered the reboot although the running kernel is gone.
+      // An operator has requested the reboot even though the running kernel is no longer installed.
       if (saved === undefined) return { ...noTrial, saved_entry: next };
       return { saved_entry: saved, next_entry: next, lockstep_trial: newest };
     });
   }
 
-  /** Takes back the preparation of a reboot that was called off. */
+  /** Undoes `arm` after a reboot is canceled. */
   disarm(): Promise<HookResult> {
     return this.#change(async () =>
       (await this.isOnTrial()) ? { next_entry: undefined } : noTrial,
@@ -131,7 +138,7 @@ export class GrubTrials implements TrialBoot {
       const isNew = compareKernels(running, kept) > 0;
       const isChosen = !isNew && (await this.#canStart(was.saved_entry));
       return {
-        // Without a trial, `next_entry` is an operator's.
+        // Outside a trial boot, `next_entry` was set by an operator.
         ...(was.lockstep_trial && noTrial),
         saved_entry: isChosen ? was.saved_entry : entry,
         lockstep_newest: isNew ? running : kept,

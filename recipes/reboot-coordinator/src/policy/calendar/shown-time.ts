@@ -3,7 +3,7 @@ import { weekdayNames } from './days.ts';
 import { parseWindow } from './window.ts';
 import { Zone } from './zone-time.ts';
 
-/** A long duration in a policy can lead beyond the last time of a `Date`. */
+/** A long duration in a policy can exceed the range of a `Date`. */
 const lastShownAt = Date.UTC(9999, 11, 30);
 
 /** Returns `Mon 2026-12-21 02:00 Europe/Berlin`. */

@@ -40,7 +40,7 @@ test('a span over several days is open without interruption', () => {
   });
 });
 
-test('ambiguous and invalid windows are refused with the cure', () => {
+test("ambiguous and invalid windows are rejected with a remedy", () => {
   for (const [typed = '', cure = ''] of [
     ['Mon 2-4am', '02:00-16:00'],
     ['Mon 2:00-4pm', '02:00-16:00'],

@@ -16,7 +16,10 @@ const offsetsMax = 8_000;
 /** Instances by lowercase name. Contains only valid names, so the size is limited. */
 const zones = new Map<string, Zone>();
 
-/** Time zones with summer time, by abbreviations that are no IANA names or mean a zone without summer time. */
+/**
+ * Suggested daylight saving time zones for abbreviations that aren't IANA names, or that name a
+ * zone without it.
+ */
 const summerTimeZones: ReadonlyMap<string, string> = new Map([
   ['EST', 'America/New_York'],
   ['EDT', 'America/New_York'],
@@ -32,7 +35,10 @@ const summerTimeZones: ReadonlyMap<string, string> = new Map([
   ['AEDT', 'Australia/Sydney'],
 ]);
 
-/** Returns a warning for a valid name, such as `EST`, that has no summer time although people expect it. */
+/**
+ * Returns a warning for a valid name, such as `EST`, that unexpectedly doesn't observe daylight
+ * saving time.
+ */
 export function summerTimeWarning(name: string): string | undefined {
   const better = summerTimeZones.get(name.toUpperCase());
   if (better === undefined) return undefined;

@@ -1,10 +1,10 @@
-/** The checks from which the check of a stored record is made. */
+/** Field validators, from which the validators for stored records are built. */
 import { PolicyError } from '../fault.ts';
 
 export type Field<Value> = (value: unknown) => value is Value;
 export type Fields = Readonly<Record<string, Field<unknown>>>;
 
-/** A check for each field of a type. */
+/** A validator for each field of a type. */
 export type FieldsOf<Value> = { readonly [Name in keyof Value]-?: Field<Value[Name]> };
 
 export const anyText: Field<string> = (value) => typeof value === 'string';
@@ -13,7 +13,7 @@ export const texts: Field<readonly string[]> = listOf(text);
 export const flag: Field<boolean> = (value) => typeof value === 'boolean';
 export const duration: Field<number> = (value): value is number =>
   Number.isFinite(value) && Number(value) >= 0;
-/** A `Date` can hold no later time. */
+/** Limited to the range of a `Date`. */
 export const time: Field<number> = (value): value is number => duration(value) && value <= 8.64e15;
 export const count: Field<number> = (value): value is number =>
   Number.isSafeInteger(value) && Number(value) >= 0;
@@ -22,7 +22,7 @@ export function optional<Value>(is: Field<Value>): Field<Value | undefined> {
   return (value) => value === undefined || is(value);
 }
 
-/** A word of which later versions may know further values. */
+/** A string enum to which later versions may add values. */
 export function word<Word extends string>(): Field<Word> {
   return text as Field<Word>;
 }

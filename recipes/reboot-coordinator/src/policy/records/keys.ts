@@ -10,7 +10,10 @@ export type FleetKey =
   | { readonly kind: 'versionPause'; readonly version: string }
   | { readonly kind: 'failure'; readonly group: string; readonly grant: string };
 
-/** The keys of a fleet's records. Names and ids are URL-encoded: a FleetLock id may contain any character. */
+/**
+ * The keys of a fleet's records. Names and IDs are URL-encoded: a FleetLock ID may contain any
+ * character.
+ */
 export class FleetKeys {
   /** The prefix of all records that decisions depend on. */
   readonly root: string;
@@ -58,7 +61,10 @@ export class FleetKeys {
   get guard(): string {
     return `${this.root}guard`;
   }
-  /** The history of the store in which the fleet was last coordinated. Coordinators of version 1.0 ignore this key. */
+  /**
+   * The store's cluster and history IDs when the fleet was last coordinated. Version 1.0
+   * coordinators ignore this key.
+   */
   get store(): string {
     return `${this.root}store`;
   }
@@ -77,7 +83,7 @@ export class FleetKeys {
   alive(id: string): string {
     return `${this.root}alive/${escaped(id)}`;
   }
-  /** An operator's order to reboot the host next in its group. */
+  /** An operator's request to reboot the host next in its group. */
   now(id: string): string {
     return `${this.root}now/${escaped(id)}`;
   }
@@ -93,7 +99,7 @@ export class FleetKeys {
   hostPause(id: string): string {
     return `${this.pauses}hosts/${escaped(id)}`;
   }
-  /** Stops reboots into an OS version. Coordinators of version 0.1.0 ignore this key. */
+  /** The prefix for paused and blocked versions. Version 0.1.0 coordinators ignore these keys. */
   get versionPauses(): string {
     return `${this.pauses}versions/`;
   }
@@ -141,8 +147,10 @@ export class FleetKeys {
   }
 
   /**
-   * Parses a key. A record has only the key that this class writes, because rights apply to that spelling.
-   * @returns undefined for a key of another fleet, of an unknown kind, or in another spelling.
+   * Parses a key. Only the canonical encoding is accepted, because permissions apply to that exact
+   * key.
+   * @returns undefined if the key belongs to another fleet, is of an unknown kind or is encoded
+   * differently.
    */
   read(key: string): FleetKey | undefined {
     if (!key.startsWith(this.root)) return undefined;
@@ -195,7 +203,7 @@ function escaped(part: string): string {
   return encodeURIComponent(part.replace(/\p{Surrogate}/gu, '\ufffd'));
 }
 
-/** Returns undefined unless {@link escaped} spells the name this way. */
+/** Returns undefined unless this is exactly how {@link encodePart} encodes the name. */
 function unescaped(part: string): string | undefined {
   try {
     const name = decodeURIComponent(part);
@@ -205,5 +213,8 @@ function unescaped(part: string): string | undefined {
   }
 }
 
-/** The characters of a group name. FleetLock permits no `_`, so only agents can be in such a group. */
+/**
+ * Valid group names. FleetLock doesn't allow `_`, so only agents can join a group whose name
+ * contains one.
+ */
 export const groupPattern = /^[\w.-]{1,64}$/;

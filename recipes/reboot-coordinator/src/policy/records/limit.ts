@@ -2,9 +2,10 @@ import { PolicyError } from '../fault.ts';
 import type { Limit } from './settings.ts';
 
 /**
- * Parses how many hosts may be down at once: `2`, `"2"`, or `"20%"` of the registered hosts.
+ * Parses how many hosts may be down at the same time: `2`, `"2"`, or `"20%"` of the registered
+ * hosts.
  *
- * @throws {PolicyError} if it is neither a whole number from 1 nor a whole percentage from 1 to 100.
+ * @throws {PolicyError} unless it is a positive integer or a whole percentage from 1 to 100.
  */
 export function parseLimit(text: string | number): Limit {
   const [, digits, unit] = /^\s*(-?\d+)\s*(%?)\s*$/.exec(String(text)) ?? [];

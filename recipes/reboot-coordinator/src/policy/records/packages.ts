@@ -4,7 +4,10 @@
 export const packagesMax = 500;
 const namedMax = 3;
 
-/** Returns the name under which failures count against these packages, and by which `resume` ends their stop. */
+/**
+ * Returns the name under which failures count against these packages, and which `resume` takes to
+ * unblock them.
+ */
 export function updateName([first, ...others]: readonly string[]): string {
   return others.length === 0 ? `${first}` : `${first}+${others.length}more`;
 }

@@ -1,7 +1,13 @@
-/** A host as decisions see it. `stored-host.ts` converts between this form and the record in the store. */
+/**
+ * The decoded form of a host that decisions use. `stored-host.ts` converts it to and from the
+ * stored record.
+ */
 import type { Failure, Grant, HostRecord, HostState, RebootRequest, Verdict } from './records.ts';
 
-/** `source`: the host has found that it needs a reboot. `order`: it reboots only because an operator says so. */
+/**
+ * Whether the host itself detected that it needs a reboot (`source`), or only an operator requested
+ * one.
+ */
 export type Origin = 'source' | 'order';
 
 export interface Request extends Omit<RebootRequest, 'isOfSource'> {
@@ -28,16 +34,19 @@ export type SlotStep =
   | { readonly kind: 'draining'; readonly wait: Grant['wait'] }
   /** The host may no longer reboot, so its drain must stop waiting. */
   | { readonly kind: 'calledOff'; readonly verdict: Verdict }
-  /** The host waits for the coordinator's verdict. */
+  /** The host is waiting for the coordinator's recheck. */
   | { readonly kind: 'drained'; readonly drain: Drain }
   | { readonly kind: 'judged'; readonly drain: Drain; readonly verdict: Verdict }
   | { readonly kind: 'installing' }
-  /** The installation asks for a reboot. The host drains again, and is then `drained` and `judged` again. */
+  /**
+   * The installation requires a reboot. The host drains again, then goes through `drained` and
+   * `rechecked` again.
+   */
   | { readonly kind: 'installed'; readonly wait: Grant['wait'] }
   | { readonly kind: 'rebooting' }
   | { readonly kind: 'verifying' }
   | { readonly kind: 'overdue'; readonly step: OverdueStep; readonly failure: Failure }
-  /** The new kernel has failed its trial, so the host reboots into the one before. */
+  /** The new kernel failed its trial boot, so the host is rebooting into the previous one. */
   | { readonly kind: 'fallingBack'; readonly failure: Failure }
   /** The reboot has failed, and the host is not in service. */
   | { readonly kind: 'broken'; readonly failure: Failure };
@@ -51,15 +60,18 @@ export type Holding = SlotStep & {
 /** `since` is the time at which the host entered the phase's {@link stateOf state}. */
 export type Phase = (Resting & { readonly since: number }) | Holding;
 
-/** What the checks have shown in a session of the agent. In any other session, the host is unproven. */
+/**
+ * Whether the checks have passed the soak period in an agent session. In any other session, the
+ * host counts as `unproven`.
+ */
 export type Proof =
   | { readonly kind: 'unproven' }
-  /** The checks were green for the soak time. */
+  /** The checks have passed for the soak period. */
   | { readonly kind: 'green'; readonly session: string }
-  /** A decision waits until the agent has run the checks once more. */
+  /** A decision is waiting for the agent to rerun the checks. */
   | { readonly kind: 'asked'; readonly session: string };
 
-/** Why a host does not serve. Only the cause `check` can blame an update. */
+/** Why a host isn't serving. Only the cause `check` can be blamed on an update. */
 export interface Red {
   readonly cause: 'check' | NonNullable<HostRecord['unfitCause']>;
   readonly why: string;
@@ -101,13 +113,13 @@ export function requestOf(phase: Phase | undefined): Request | undefined {
   return phase !== undefined && 'request' in phase ? phase.request : undefined;
 }
 
-/** Returns why the last reboot has failed. The next request ends this. */
+/** Returns why the last reboot failed. The next request clears this. */
 export function failureOf(phase: Phase): Failure | undefined {
   if ('failure' in phase) return phase.failure;
   return 'lastFailure' in phase ? phase.lastFailure : undefined;
 }
 
-/** Returns the name that records, commands and metrics have for a phase. */
+/** Returns a phase's state name, as used in records, the CLI and metrics. */
 export function stateOf({ kind }: Pick<Phase, 'kind'>): HostState {
   switch (kind) {
     case 'calledOff':
@@ -124,7 +136,7 @@ export function stateOf({ kind }: Pick<Phase, 'kind'>): HostState {
   }
 }
 
-/** Returns whether the host holds a slot, but has no boot into its target ahead of it. */
+/** Returns whether the host holds a slot but is past the point of booting its target version. */
 export function isPastReboot(phase: Phase): boolean {
   const step = phase.kind === 'overdue' ? phase.step : phase.kind;
   return step === 'verifying' || step === 'broken' || step === 'fallingBack';

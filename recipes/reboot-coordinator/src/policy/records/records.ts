@@ -32,7 +32,7 @@ export interface SharedBackend {
   readonly isOfBalancers?: boolean | undefined;
 }
 
-/** What an agent has read from the load balancers. */
+/** The backends as an agent has read them from the load balancers. */
 export interface BackendReport {
   /** The report is only valid in this session, because older agents keep it without updating it. */
   readonly session: string;
@@ -112,18 +112,18 @@ export interface Grant {
    */
   readonly wasRed?: boolean | undefined;
   /**
-   * Whether the agent must wait for a verdict after the drain. Coordinators older than 1.1 do not
-   * issue verdicts.
+   * Whether the agent must wait for a recheck after the drain. Coordinators older than 1.1 do not
+   * recheck.
    */
   readonly needsVerdict?: boolean | undefined;
   /**
-   * Set by the agent to request the verdict. `isRed` is true if the drained host's checks are
+   * Set by the agent to request the recheck. `isRed` is true if the drained host's checks are
    * failing.
    */
   readonly drained?: { readonly at: number; readonly isRed: boolean } | undefined;
   /**
-   * If `drained` is unset, a verdict cancels the drain in progress. Agents older than 1.3 ignore
-   * this.
+   * The recheck result. If `drained` is unset, it cancels the drain in progress, which agents older
+   * than 1.3 ignore.
    */
   readonly verdict?: Verdict | undefined;
   /** The services that were running before the drain and must be running after the reboot. */
@@ -342,17 +342,20 @@ export interface AliveRecord {
   readonly instance: string;
   /** Missing for agents of 0.1.0, whose hosts count as up as soon as they are connected. */
   readonly session?: string | undefined;
-  /** Missing for agents before 1.1, which do not record that their sources fail. */
+  /** Whether the agent reports failing sources. Missing before 1.1. */
   readonly tellsFaults?: boolean | undefined;
   /** Whether the agent can tell the version after a reboot. Missing for agents before 1.2. */
   readonly knowsTarget?: boolean | undefined;
   /** Whether the agent checks anything if its group has no checks. Missing for agents before 1.2. */
   readonly hasChecks?: boolean | undefined;
-  /** Set if the agent runs no `command:` check of its group. Missing before 1.3. */
+  /** Set if the agent does not run its group's `command:` checks. Missing before 1.3. */
   readonly refusesCommands?: boolean | undefined;
   /** Whether the agent reboots into a blocked kernel that it already runs. Missing before 1.4. */
   readonly knowsNewKernel?: boolean | undefined;
-  /** How balancers ask the agent. Missing if the agent reads no statistics page, as before 1.3. */
+  /**
+   * How load balancers health-check the agent. Missing if the agent cannot read stats pages, as
+   * before 1.3.
+   */
   readonly askedBy?: 'agent-check' | 'http' | 'nobody' | undefined;
 }
 
@@ -399,7 +402,7 @@ export interface FailureRecord extends Failure {
    */
   readonly isFallback?: boolean | undefined;
   /**
-   * Set if the update changed the kernel, so the block spares hosts that already run it. Otherwise
+   * Set if the update changed the kernel, so the block exempts hosts that already run it. Otherwise
    * `version` may stand for an unnamed update, such as a new libc. Added in 1.4.
    */
   readonly isNewKernel?: boolean | undefined;
@@ -419,8 +422,8 @@ export interface Stop {
 }
 
 /**
- * `pauses/versions/<version>`: a pause, a stop, or both. Coordinators before 1.2 know no stop of a version, so a stop is
- * written as a pause without an end.
+ * `pauses/versions/<version>`: a pause, a block, or both. Coordinators before 1.2 don't understand
+ * recorded blocks, so a block is written as an indefinite pause.
  */
 export interface VersionHold extends Order {
   readonly stop?: (Stop & { readonly pause?: Order | undefined }) | undefined;
@@ -456,15 +459,15 @@ export interface UnmetCondition {
   readonly why: string;
 }
 
-/** `undelivered/<hash of the URL>`: exists from a message that has not arrived until one does. */
+/** `undelivered/<hash of the URL>`: exists from a failed delivery until the next successful one. */
 export interface Undelivered {
   /** The origin of the URL. The rest is a secret. */
   readonly to: string;
-  /** The name of the process that has tried last. */
+  /** The name of the process that made the last attempt. */
   readonly from: string;
   readonly since: number;
   readonly why: string;
-  /** Whether the receiver has refused a message, which is not sent again. */
+  /** Whether the receiver rejected a message, which won't be retried. */
   readonly isDropped: boolean;
 }
 
@@ -514,7 +517,7 @@ export interface HistoryEntry {
   readonly reason?: string | undefined;
 }
 
-/** Returns the reason that a program gave. Records need one. */
+/** Records require a reason, but user code may not supply one. */
 export function givenReason(reason: string | undefined): string {
   return reason === undefined || reason === '' ? 'no reason given' : String(reason);
 }

@@ -1,4 +1,7 @@
-/** The policies of groups and of the fleet: one table of settings each, from which options, checks and texts follow. */
+/**
+ * Group and fleet policies. Each has one table of settings, from which its CLI options, validation
+ * and descriptions are derived.
+ */
 
 import type { Order } from './records.ts';
 
@@ -126,30 +129,40 @@ export const policyDefaults = {
   writeOff: 0,
   bootsMax: 3,
   canaryForMs: 24 * 3_600_000,
-  /** How long a host waits at most for its canary group to get an update without a version. apt's timers run daily. */
+  /**
+   * The longest that a host waits for its canary group to get an unversioned update. apt's timers
+   * run daily.
+   */
   headStartMsMax: 24 * 3_600_000,
-  /** The time after which an order to reboot outside of the windows ends. */
+  /** How long a request to reboot outside the maintenance windows lasts. */
   ignoresWindowsForMs: 3_600_000,
   retryAfterMs: 5 * 60_000,
-  /** A decision that is older permits no reboot command. */
+  /** How long an approval to run the reboot command stays valid. */
   decisionAgeMs: 15_000,
   /** The time within which reboots without a new version are counted. */
   repeatsWithinMs: 24 * 3_600_000,
-  /** A host that must go last gets no slot earlier after its request. */
+  /** The minimum wait for a host that must reboot last, counted from its request. */
   lastAfterMs: 2 * 60_000,
   /** While hosts wait, the coordinator checks unmet conditions again after this time. */
   conditionRetryMs: 60_000,
-  /** An older result is ignored: no host has waited for the conditions since. */
+  /**
+   * Older condition results are ignored, since their age means that no host has been waiting on
+   * them.
+   */
   conditionAgeMs: 5 * 60_000,
-  /** A FleetLock host that has not asked for a slot for this time does not count for a percentage. */
+  /**
+   * A FleetLock host that hasn't requested a slot for this long is left out of percentage limits.
+   */
   seenWithinMs: 15 * 60_000,
   /** A host that has waited for a reboot for this time is reported, whatever the reason. */
   longWaitMs: 7 * 24 * 3_600_000,
-  /** Later, a failure no longer counts. A stop that it has caused stays. */
+  /** How long a failure counts. A block or halted rollout that it caused remains in effect. */
   failureAgeMs: 7 * 24 * 3_600_000,
 } as const;
 
-/** In a group that is its own canary, one failure also stops an update that has no version. */
+/**
+ * A group that is its own canary halts after one failure, which also catches unversioned updates.
+ */
 export function breakAfterOf(group: string, policy: GroupPolicy | undefined): number {
   return policy?.breakAfter ?? (policy?.canary === group ? 1 : policyDefaults.breakAfter);
 }
@@ -177,19 +190,19 @@ export type SettingKind = keyof SettingValues;
 
 export interface SettingRow {
   readonly kind: SettingKind;
-  /** Describes the setting in the help of its option. */
+  /** The help text for the setting's CLI option. */
   readonly help: string;
-  /** The value of a setting that is not set, or its description. */
+  /** The default value, or a description of it. */
   readonly default?: number | string | undefined;
-  /** Describes a setting without a default that is not set. Default: `none`. */
+  /** The text shown if the setting is unset and has no default. Default: `none`. */
   readonly unset?: string | undefined;
-  /** The name in `lockstep reboot groups get`, if it is not that of the option. */
+  /** The label in `lockstep reboot groups get`, if it differs from the option name. */
   readonly label?: string | undefined;
   /** Follows the value in `lockstep reboot groups get`. */
   readonly unit?: string | undefined;
   /** Describes the value 0, if it has a special meaning. */
   readonly zero?: string | undefined;
-  /** Describes the option that removes the value. Without it, there is no such option. */
+  /** The help text for the option that clears the setting. If omitted, there is no such option. */
   readonly remove?: string | undefined;
   /** The lowest value of the option. Default 0. */
   readonly least?: number | undefined;
@@ -358,17 +371,16 @@ export function settingWords(name: string): string {
   return words.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
 }
 
-/** Returns whether the setting has several values, each given by an option of its own. */
+/** Returns whether the setting takes several values, given by repeating its option. */
 export function isList({ kind }: SettingRow): boolean {
   return kind === 'windows' || kind === 'checks' || kind === 'conditions' || kind === 'pages';
 }
 
-/** Hides the password of a URL. */
 export function shownPage(url: string): string {
   return url.replace(/^(\w+:\/\/[^:/]*):[^/]*@/, '$1:***@');
 }
 
-/** Returns the policy as it may be printed. */
+/** Returns the policy with its passwords masked. */
 export function shownPolicy<Policy extends object>(
   policy: Policy & Pick<GroupPolicy, 'balancers'>,
 ): Policy {

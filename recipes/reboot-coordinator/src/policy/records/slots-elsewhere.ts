@@ -10,7 +10,7 @@ export interface GroupElsewhere {
   readonly source: string;
   /** The group's name in this fleet. */
   readonly group: string;
-  /** The number of slots, as stored; 0 or less means that the group is stopped. */
+  /** The number of slots, as stored; 0 or less means that the group is paused. */
   readonly max: number;
   readonly holders: readonly string[];
 }

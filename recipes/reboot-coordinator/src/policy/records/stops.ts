@@ -1,8 +1,8 @@
 /**
- * Failures stop a group or a version. A stop is due as soon as the failures are stored, and the
- * coordinator then records it.
- * The stop of a version is stored as a pause without an end, which coordinators of 1.0 and 1.1
- * obey. A stop that followed only from its failures would end when they are deleted.
+ * Failures halt a group's rollout or block a version, and a `Stop` represents either. It takes
+ * effect as soon as the failures are stored, and the coordinator then records it so that it
+ * outlasts them. A blocked version is stored as an indefinite pause, which 1.0 and 1.1 coordinators
+ * also obey.
  */
 import { ifValid } from '../fault.ts';
 import { kernelsAmong } from './packages.ts';
@@ -12,7 +12,7 @@ import { readStop } from './stored-records.ts';
 const evidenceMax = 10;
 const namedMax = 3;
 
-/** Returns whether these failures reach a setting `breakAfter`, of which 0 means never. */
+/** Returns whether these failures reach the `breakAfter` threshold, where 0 means never. */
 export function areTooMany(failures: Iterable<FailureRecord>, breakAfter: number): boolean {
   if (breakAfter === 0) return false;
   const counted = new Set<string | FailureRecord>();
@@ -30,7 +30,6 @@ export function stopFor(all: Iterable<FailureRecord>, at: number): Stop {
   return { at, reason: `${count} (${named.join('; ')})`, failures: evidence };
 }
 
-/** Returns the packages that a stop holds back. */
 export function packagesOf(stop: Stop | undefined): string[] {
   return stop?.failures?.flatMap(({ packages = [] }) => packages) ?? [];
 }
@@ -41,17 +40,24 @@ export function releasableOf({ packages = [], isFallback }: FailureRecord): stri
   return isFallback === true ? [] : packages.filter((one) => !kernels?.includes(one));
 }
 
-/** Returns whether a stop only keeps hosts from changing to its kernel, and spares those that already run it. */
+/**
+ * Returns whether a block only keeps hosts from switching to its kernel, and exempts those that
+ * already run it.
+ */
 export function isOnlyForNewKernel({ failures = [] }: Stop): boolean {
   return failures.length > 0 && failures.every(({ isNewKernel }) => isNewKernel === true);
 }
 
-/** Adds the later failures that make a stop hold back more. Returns the same stop if there are none. */
+/**
+ * Adds any later failures that extend what a block covers. Returns the same object if there are
+ * none.
+ */
 export function widened(stop: Stop, later: Iterable<FailureRecord>): Stop {
   let result = stop;
   for (const failure of later) {
     const { failures } = result;
-    // A stop from before 1.2 has no failures, and one that was listed may since have had packages released.
+    // Blocks from before 1.2 list no failures, and a failure that is already listed may since have
+    // had packages unblocked.
     if (failures?.every(({ host, at }) => host !== failure.host || at !== failure.at) !== true)
       continue;
     const held = new Set(packagesOf(result));
@@ -63,7 +69,7 @@ export function widened(stop: Stop, later: Iterable<FailureRecord>): Stop {
   return result;
 }
 
-/** The key alone opens a breaker, whatever its value is. */
+/** The key's existence opens the circuit breaker, even if its value is invalid. */
 export function breakerIn(text: string): Stop {
   return ifValid(() => readStop(text)) ?? { at: 0, reason: 'unknown failures' };
 }
@@ -80,7 +86,7 @@ export function decodeHolds({ stop: stored, ...order }: VersionHold): Holds {
   return { pause, stop };
 }
 
-/** A pause with an end adds nothing to a stop, because the same command ends both. */
+/** Drops a temporary pause, which adds nothing to a block because the same command lifts both. */
 export function encodeStop(stop: Stop, given: Order | undefined): VersionHold {
   const pause = given?.until === undefined ? given : undefined;
   return { by: 'coordinator', reason: stop.reason, at: stop.at, stop: { ...stop, pause } };

@@ -1,8 +1,8 @@
 /**
- * Converts between a host and its record. All released versions read and write the same record.
- * Decisions see only a `Phase` and a `Health`, not the optional fields of the record.
- * An installation and a fallback are stored as `draining` and `failed`. Released versions refuse a
- * record with an unknown state, and would then grant no slot in the whole fleet.
+ * Converts between a host and its stored record, whose format all released versions share.
+ * Decisions see only a `Phase` and a `Health`, not the record's optional fields. Installations and
+ * fallbacks are stored as `draining` and `failed`, because released versions reject an unknown
+ * state and would then grant no slots in the whole fleet.
  */
 import {
   drainOf,
@@ -46,7 +46,7 @@ export function encodeHost({ phase, health, ...rest }: RegisteredHost): HostReco
   return { ...rest, ...encodePhase(phase), ...encodeHealth(health) };
 }
 
-/** All versions count a slot by its grant. So the grant decides if a record contradicts itself. */
+/** Every version counts slots by `grant`, so that field wins if a record is inconsistent. */
 export function decodePhase(record: StoredPhase): Phase {
   const { state, since, grant, failure } = record;
   if (grant !== undefined) {
@@ -123,7 +123,7 @@ function encodeGrant(phase: Holding): Grant {
   }
 }
 
-/** Versions before 1.2 recognize the request of an order by this beginning of its reason. */
+/** Versions before 1.2 recognize a manual reboot by this prefix in its reason. */
 const orderedBy = 'ordered by ';
 
 export function orderedReason(order: Order): string {
@@ -153,7 +153,10 @@ export function decodeHealth(record: StoredHealth): Health {
     : { kind: 'red', cause: unfitCause ?? 'check', why, since, proof };
 }
 
-/** A question removes `provenIn`. An agent of 1.0 answers by writing it again, and leaves `askedIn`. */
+/**
+ * A rerun request removes `provenIn`. A 1.0 agent responds by writing it again, but doesn't clear
+ * `askedIn`.
+ */
 function decodeProof({ provenIn, askedIn }: StoredHealth): Proof {
   if (provenIn !== undefined) return { kind: 'green', session: provenIn };
   return askedIn === undefined ? { kind: 'unproven' } : { kind: 'asked', session: askedIn };

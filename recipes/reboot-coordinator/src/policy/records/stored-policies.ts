@@ -1,4 +1,4 @@
-/** Reads the policies of groups and of the fleet. Their checks follow from the tables of settings. */
+/** Parses group and fleet policies, using validators derived from the settings tables. */
 import {
   count,
   duration,
@@ -76,7 +76,10 @@ const readStoredGroup: Reader<GroupPolicy> = reader('group policy', {
   keepsOneUp: optional(flag),
 });
 
-/** These past limits hold a group with an unconfirmed count back for versions before 1.2. Version 1.1 writes them for 1.0, with the year 9999. */
+/**
+ * Makes versions before 1.2 treat an unconfirmed count as 1. Version 1.1 does the same for 1.0,
+ * using the year 9999.
+ */
 export const heldBackForOld: PastLimits = {
   by: 'a limit that nobody has confirmed',
   until: Date.UTC(9998, 0),

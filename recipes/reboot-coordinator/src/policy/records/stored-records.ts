@@ -1,4 +1,7 @@
-/** Checks the records of a fleet. The compiler requires a check for each field of a record's type. */
+/**
+ * Validates a fleet's records. The compiler requires a validator for every field of each record
+ * type.
+ */
 import { PolicyError } from '../fault.ts';
 import {
   anyText,
@@ -170,7 +173,7 @@ const host: FieldsOf<HostRecord> = {
 };
 export const readHost: Reader<HostRecord> = reader('host record', host);
 
-/** Reads the record under the key of this host. @throws PolicyError, also for that of another host. */
+/** Parses a host's record. @throws PolicyError if it is invalid or has another host's ID. */
 export function readHostOf(id: string, json: string): HostRecord {
   const found = readHost(json);
   if (found.id === id) return found;

@@ -21,7 +21,7 @@ export interface Shortage {
 interface Claimant {
   readonly group: string;
   readonly shared: readonly SharedBackend[];
-  /** When the backends were read, unless that was after the records of the other hosts. */
+  /** When the backends were read. Omitted if they were read after the other hosts' records. */
   readonly readAt?: number | undefined;
 }
 
@@ -37,11 +37,13 @@ export function shortageOf(own: Claimant, ahead: readonly OtherHost[]): Shortage
   return undefined;
 }
 
-/** Returns whether a host that is going down may still be counted among the spares. */
+/**
+ * Returns whether a host that is going down may still be included in the backend's `spares` count.
+ */
 function mayLeave({ record, phase }: OtherHost, backend: SharedBackend, own: Claimant): boolean {
   if (!isHolding(phase)) return false;
   const isNamed = phase.slot.backends?.includes(backend.name);
-  // Agents of 1.3 name their backends only when they start to drain, and older ones never do.
+  // 1.3 agents report their backends only when they start to drain, and older ones never do.
   if (phase.kind === 'granted') return isNamed ?? true;
   if (phase.kind === 'draining') return isNamed ?? record.group === own.group;
   const hasLeftSince = phase.slot.at >= (own.readAt ?? Infinity) && !('failure' in phase);
@@ -84,7 +86,7 @@ export function lastServer(what: HostCase): Block | undefined {
     const found = shortageOf(own, earlier);
     return found && { kind: 'backend', message: found.why };
   }
-  // The limit is reason enough, and usually names the same host.
+  // If the group is at its limit, that reason is enough and usually names the same host.
   if (fullGroup({ ...what, ignored: ignoredBy(host) }) !== undefined) return undefined;
   const found = shortageOf({ ...own, readAt: report.at }, holders);
   if (found === undefined) return undefined;

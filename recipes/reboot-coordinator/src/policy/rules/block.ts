@@ -2,7 +2,7 @@ import { localTimeText } from '../calendar/shown-time.ts';
 import { type Order, orderText } from '../records/records.ts';
 import { waitersText } from '../sentences.ts';
 
-/** The kind of block. Also used as a metric label, so the set must stay small. */
+/** The kind of wait reason. Also used as a metric label, so the set must stay small. */
 export type BlockKind =
   | 'unreadable'
   | 'clock'
@@ -35,7 +35,7 @@ export interface Block {
   readonly kind: BlockKind;
   readonly message: string;
   readonly until?: number | undefined;
-  /** Whether the block lasts until an operator intervenes. Not set for a pause. */
+  /** Whether the wait lasts until an operator intervenes. Not set for a pause. */
   readonly isLasting?: true | undefined;
   /** The blocked version, if that is the reason. Added in 1.4. */
   readonly version?: string | undefined;
@@ -53,12 +53,15 @@ export function withCure(block: Block, cure: string): Block {
   return { ...block, message: `${block.message}; ${cure}`, cure };
 }
 
-/** Returns the message without the command that {@link withCure} has added. */
+/** Returns the message without the command that {@link withRemedy} appended. */
 export function withoutCure({ message, cure }: Block): string {
   return cure === undefined ? message : message.slice(0, -`; ${cure}`.length);
 }
 
-/** `db-1 has failed on 6.1.0-32, so db-2 and db-3 are waiting`. Any other reason may end with its cure, and comes last. */
+/**
+ * `db-1 has failed on 6.1.0-32, so db-2 and db-3 are waiting`. Other reasons come last, because
+ * they may end with a remedy.
+ */
 export function waitSentence(
   names: readonly string[],
   { kind, message, isLasting }: Block,
@@ -68,7 +71,9 @@ export function waitSentence(
   return isLimit && isLasting ? `${message}, so ${who}` : `${who} because ${message}`;
 }
 
-/** An operator can order a host to reboot although its windows are closed. */
+/**
+ * An operator can override these reasons by requesting a reboot outside the maintenance windows.
+ */
 export function isOfWindows({ kind }: Block): boolean {
   return kind === 'window_closed' || kind === 'clock';
 }

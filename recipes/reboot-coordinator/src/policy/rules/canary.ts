@@ -76,7 +76,7 @@ function versionBlock(what: CanaryCase, target: string): Block | undefined {
   const running = hosts.filter(({ record }) => record.version === target);
   const down = running.find((host) => useOf(host) === 'lost');
   const hasPassed = passesIn(what, [canary]).some(({ version }) => version === target);
-  // In its own group, a host that is down uses up a slot.
+  // Within its own group, a canary that is down already counts against the limit.
   if (hasPassed && (down === undefined || canary === group.name)) return undefined;
   if (down !== undefined) return downBlock(down);
   const healthyMs = highest(running.map((host) => healthyMsOf(host, 0, now)));
@@ -93,7 +93,7 @@ function versionBlock(what: CanaryCase, target: string): Block | undefined {
 }
 
 /**
- * Nothing names an update such as a new libc. It has passed if a host that rebooted for an update
+ * An update such as a new libc has no name. It has passed if a host that rebooted for an update
  * after the request has stayed healthy.
  */
 function unnamedResult(what: CanaryCase): CanaryResult {
@@ -168,7 +168,10 @@ function separateCanaries(what: CanaryCase): FleetHost[] {
   return what.canary === what.group.name ? [] : othersIn(what, what.canary);
 }
 
-/** Returns the hosts of a group. A host that asks for its verdict waits neither for itself nor for later slots. */
+/**
+ * Returns a group's hosts. A host that is being rechecked doesn't wait for itself or for later
+ * slots.
+ */
 function othersIn({ fleet, host }: CanaryCase, group: string): FleetHost[] {
   const hosts = [...(fleet.groups.get(group)?.hosts.values() ?? [])];
   if (!isHolding(host.phase)) return hosts;
@@ -180,7 +183,7 @@ function waits(message: string, until?: number): Block {
   return { kind: 'canary', message, ...(until === undefined ? {} : { until }) };
 }
 
-/** Without a first host, the host that asks is the first. */
+/** If there is no canary yet, the requesting host becomes the canary. */
 function behind(first: FleetHost | undefined, update: string): Block | undefined {
   if (first === undefined) return undefined;
   const isLost = useOf(first) === 'lost';

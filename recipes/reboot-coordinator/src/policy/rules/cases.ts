@@ -1,4 +1,4 @@
-/** What the rules read. */
+/** The inputs to the rules. */
 
 import type { FleetGroup } from '../fleet-group.ts';
 import type { FleetHost } from '../fleet-host.ts';
@@ -22,8 +22,8 @@ export interface ZoneCase extends FleetCase {
 }
 
 /**
- * For rules that read only a host, its group's policy and the stops of versions. The queues apply them whenever one of these
- * changes, so that a decision need not look at each host.
+ * For rules that depend only on a host, its group's policy and the blocked versions. The queues
+ * reapply them whenever one of these changes, so that a decision doesn't have to scan every host.
  */
 export interface OwnCase extends Pick<GroupCase, 'fleet' | 'group' | 'now'> {
   readonly host: FleetHost;

@@ -34,7 +34,10 @@ export interface Decision {
 /** Limits the size of the transaction that writes the grants. */
 export const grantsMax = 16;
 
-/** For the blocks that all hosts share. Which hosts that are down count, depends on the host that asks. */
+/**
+ * Used for wait reasons shared by all hosts, because which unavailable hosts count depends on the
+ * requesting host.
+ */
 const busyOnly: Ignored = { allDown: true };
 
 /**
@@ -101,7 +104,10 @@ function nextOf(fleet: Fleet, { waiting, closed, what, wake }: Search): Candidat
   return best;
 }
 
-/** Returns the first host of a group's queues that no rule blocks. The queues have applied the rules about the host itself. */
+/**
+ * Returns the first host in a group's queues that passes all rules. The queues have already applied
+ * the host-only rules.
+ */
 function firstOf(
   fleet: Fleet,
   group: FleetGroup,
@@ -117,13 +123,13 @@ function firstOf(
     for (const { until } of ofZone) what.wake(until);
     if (ofZone.length > 0) continue;
     for (const one of queue) {
-      // Hosts that an operator ordered to reboot are the first of the queue.
+      // Manual reboots are at the front of the queue.
       if (isClosed && !one.isOrdered) break;
       const host = group.hosts.get(one.host);
       if (host === undefined || (isClosed && !ignoresWindows(host, what.now))) continue;
       if (!hasRoom(fleet, host)) {
         if (one.isOrdered) continue;
-        // The hosts that follow are up, too, so they have no more room.
+        // The remaining hosts are also up, so there is no free slot for them either.
         break;
       }
       const blocks = neighbourBlocks({ ...what, fleet, group, host, canaryResults });
@@ -137,7 +143,10 @@ function firstOf(
   return best;
 }
 
-/** Returns whether the other hosts leave a slot free in each limit of the host, even if the asked ones are down. */
+/**
+ * Returns whether each of the host's limits has a free slot, even if the hosts rerunning their
+ * checks turn out to be down.
+ */
 function hasRoom(fleet: Fleet, host: FleetHost): boolean {
   const budgets = budgetsOf(fleet, host.record);
   const ignored = ignoredBy(host);
@@ -153,7 +162,7 @@ function goesBefore(a: Candidate, b: Candidate): boolean {
   return of(a) === of(b) ? compareWaiting(a.one, b.one) < 0 : of(a) > of(b);
 }
 
-/** A condition that was not met blocks until it is time to check it again. */
+/** An unmet condition applies only until it is due to be checked again. */
 function isBlocking({ kind, until = Infinity }: Block, { now }: Circumstances): boolean {
   return kind !== 'condition' || now < until;
 }
@@ -209,7 +218,7 @@ function takeSlot(
 }
 
 export interface Reasons {
-  /** Returns all blocks of a waiting host, those of the host itself first; empty for other hosts. */
+  /** Returns all of a host's wait reasons, its own first; empty unless it is waiting. */
   whyNot(host: FleetHost): readonly Block[];
   /**
    * Returns the position in the queue of the group, across all zones, starting at 1; undefined if the host is not
@@ -218,7 +227,7 @@ export interface Reasons {
   positionOf(host: FleetHost): number | undefined;
 }
 
-/** Computes the blocks of the group and the fleet once for all hosts. */
+/** Computes the group's and the fleet's wait reasons once for all hosts. */
 export function reasonsIn(fleet: Fleet, group: FleetGroup, what: Circumstances): Reasons {
   const shared = sharedBlocks({ ...what, fleet, group });
   const queue = [...group.queues.values()].flatMap((one) => [...one]).sort(compareWaiting);
@@ -230,7 +239,7 @@ export function reasonsIn(fleet: Fleet, group: FleetGroup, what: Circumstances):
       const { record } = host;
       if (host.phase.kind !== 'waiting') return [];
       const ignored = ignoredBy(host);
-      // A red host does not count against itself.
+      // An unhealthy host doesn't count against itself.
       const known = host.health.kind === 'red' ? undefined : shared;
       const blocks = blocksOf(
         { ...what, fleet, group, host, ignored, canaryResults },
@@ -252,7 +261,7 @@ export function reasonsIn(fleet: Fleet, group: FleetGroup, what: Circumstances):
   };
 }
 
-/** Returns all blocks of a waiting host; empty for other hosts. */
+/** Returns all of a host's wait reasons; empty unless it is waiting. */
 export function whyNot(fleet: Fleet, id: string, what: Circumstances): readonly Block[] {
   const host = fleet.hosts.get(id);
   if (host === undefined) return [];

@@ -97,7 +97,10 @@ function paceBlock(
   };
 }
 
-/** The conditions of a group may no longer be met after the drain of a host, so the next one waits for it. */
+/**
+ * Draining a host may break the group's conditions, so the next host waits for that drain to
+ * finish.
+ */
 export function drainUnderWay({ group: { policy, holders } }: GroupCase): Block | undefined {
   if (policy?.conditions === undefined || policy.conditions.length === 0) return undefined;
   for (const host of holders.values()) {

@@ -50,7 +50,7 @@ export function stoppedTarget(what: OwnCase): Block[] | undefined {
   return isSpared ? undefined : versionBlocks(fleet, target, timeZoneOf(what));
 }
 
-/** Blocks a host that would install a package with which other hosts have failed. */
+/** Holds back a host that would install a blocked package. */
 export function stoppedPackages({ fleet, host }: OwnCase): Block | undefined {
   const { packages } = requestOf(host.phase) ?? {};
   if (packages === undefined) return undefined;
@@ -84,14 +84,14 @@ function blocked(fleet: FleetState, version: string, what: string): Block {
   return withCure({ ...block, version }, retryCure(version));
 }
 
-/** Blocks a host that may reboot into a paused or blocked version. */
+/** Holds back a host that might reboot into a paused or blocked version. */
 export function unknownTarget({ fleet, host }: OwnCase): Block | undefined {
   const fault = requestOf(host.phase)?.targetFault;
   if (fault === undefined) return undefined;
   const [version] = [...fleet.pausedVersions.keys(), ...fleet.blockedVersions];
   if (version === undefined) return undefined;
   const message = `its next version could be ${version}, which is paused or blocked, and its target command is failing: ${fault}`;
-  // Not of the kind `version_blocked`, which needs no further message to an operator.
+  // Avoid the kind `version_blocked`, which wouldn't raise an alert of its own.
   return lasting('condition', message);
 }
 
@@ -102,7 +102,7 @@ export function disconnected({ host, group }: OwnCase): Block | undefined {
     return { kind: 'absent', message: 'its FleetLock client is not currently requesting a slot' };
   const removalAt = removalTimeOf(host, group.policy);
   if (removalAt !== undefined) {
-    // With `until`, the host would be queued at that time.
+    // Don't set `until`, or the host would be queued at that time.
     const time = localTimeText(removalAt, 'UTC');
     return {
       kind: 'absent',
@@ -122,7 +122,7 @@ export function unprovenText(policy: GroupPolicy | undefined): string {
   return `its agent has just started, and its checks must first pass for ${seconds} s`;
 }
 
-/** Somebody may be at work on a host whose checks are red, so only a person decides that it reboots. */
+/** Someone may be working on an unhealthy host, so it reboots only at an operator's request. */
 export function red({ host: { health, ordered, record } }: OwnCase): Block | undefined {
   if (health.kind !== 'red' || ordered !== undefined) return undefined;
   if (health.cause === 'returning') return { kind: 'later', message: health.why };
@@ -146,8 +146,8 @@ export function retryPause({ host, now }: OwnCase): Block | undefined {
 }
 
 /**
- * Blocks a host that runs a store member unless all members are healthy and no other such host is down: a cluster of
- * three loses its quorum without two of them.
+ * Holds back a host that runs a store member unless all members are healthy and no other such host
+ * is down, because a three-member cluster loses quorum without two of them.
  */
 export function storeMember({ fleet, host, memberFault, ignored }: HostCase): Block | undefined {
   const { id, member } = host.record;
@@ -168,13 +168,16 @@ export function storeMember({ fleet, host, memberFault, ignored }: HostCase): Bl
   );
 }
 
-/** A store with one or two voters has no quorum without one of them. */
+/** A cluster with one or two voters loses quorum if any of them goes down. */
 export function voterFault(voters: number): string | undefined {
   if (voters >= 3) return undefined;
   return `the cluster has only ${voters} ${voters === 1 ? 'voter' : 'voters'}, so it would lose quorum without this one`;
 }
 
-/** Blocks a host that must go last while another host of its group holds a slot, or waits for one. */
+/**
+ * Holds back a host that must reboot last while another host in its group holds or is waiting for a
+ * slot.
+ */
 export function lastOfGroup({ group, host, now }: HostCase): Block | undefined {
   const request = requestOf(host.phase);
   if (request?.isLast !== true || host.ordered !== undefined) return undefined;
@@ -182,14 +185,13 @@ export function lastOfGroup({ group, host, now }: HostCase): Block | undefined {
     kind: 'behind',
     message: `it must reboot last, and ${nameOf(other)} ${does}`,
   });
-  // `decide` adds the hosts to which it has just given a slot only to the holders.
+  // The holders include the hosts that `decide` has just chosen.
   for (const other of group.holders.values()) {
     if (other.record.id !== host.record.id) return behind(other, 'holds a slot');
   }
   for (const other of group.hosts.values()) {
     const { phase } = other;
     if (phase.kind !== 'waiting' || phase.request.isLast === true || !isConnected(other)) continue;
-    // Such a host waits for an operator.
     const isSetAside = other.paused !== undefined || other.health.kind === 'red';
     if (isSetAside || isQuarantined(other.record, group.policy?.bootsMax)) continue;
     return behind(other, 'is still waiting');

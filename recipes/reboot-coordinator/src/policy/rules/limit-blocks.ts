@@ -1,4 +1,4 @@
-/** Holds the hosts that are not up against the limits of a group, a zone and the fleet. */
+/** The rules that count unavailable hosts against the group, zone and fleet limits. */
 
 import type { FleetGroup } from '../fleet-group.ts';
 import { type FleetHost, nameOf } from '../fleet-host.ts';
@@ -45,8 +45,9 @@ export function budgetsOf(fleet: FleetState, { group, zone }: HostRecord): Budge
 }
 
 /**
- * Returns the hosts that do not count against a host: the host itself. A red host may still serve, because a check can
- * look at other hosts. So it passes the hosts that are down only on the order of a person who knew that it was red.
+ * Returns the hosts that don't count against this host's limits, normally just itself. An unhealthy
+ * host may still be serving, because a check can depend on other hosts. It therefore ignores other
+ * hosts that are down only if an operator requested its reboot while it was unhealthy.
  */
 export function ignoredBy({ record, phase, health, ordered }: FleetHost): Ignored {
   const isRed = isHolding(phase) ? phase.slot.wasRed === true : health.kind === 'red';
@@ -86,7 +87,7 @@ function fullBlock(
   if (down === 0) return { kind, message: full };
   const isLasting = down - usage.leaving(ignored) >= slots;
   const who = downText(fleet, budget, ignored);
-  // Each reader knows the limit of the host's own group.
+  // Omit the limit of the host's own group, which the reader already knows.
   const message = isLasting && kind === 'full' ? who : `${who}, and ${full}`;
   return { kind, message, ...(isLasting ? { isLasting } : {}) };
 }
@@ -98,7 +99,10 @@ function downText({ hosts }: FleetState, { usage }: Budget, ignored?: Ignored): 
   return downSentence(down);
 }
 
-/** Returns the first budget that would be used up if its asked hosts were down. */
+/**
+ * Returns the first budget that would be exhausted if the hosts rerunning their checks turned out
+ * to be down.
+ */
 export function budgetInDoubt(budgets: readonly Budget[], ignored: Ignored): Budget | undefined {
   return budgets.find(({ usage, limit, writeOff }) => {
     const asked = usage.count('asked', ignored);
@@ -159,11 +163,13 @@ interface RaisedScope {
   /** The command that ends the wait. */
   readonly cure: string;
   readonly holders: () => Iterable<FleetHost>;
-  /** Returns whether no host could get a slot by the limits before. */
+  /** Returns whether the previous limits would leave no slot free. */
   readonly wasFull: (past: PastLimits) => boolean;
 }
 
-/** Blocks further hosts for some minutes after an order that lets more hosts go down than before: the first may go. */
+/**
+ * After a limit increase, lets one extra host proceed and holds back the rest for a few minutes.
+ */
 function raisedBlock(
   what: string,
   past: PastLimits | undefined,

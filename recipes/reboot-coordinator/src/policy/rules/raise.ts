@@ -1,4 +1,4 @@
-/** Orders that let more hosts go down than before. */
+/** Detects policy changes that let more hosts go down than before. */
 import type { Fleet } from '../fleet.ts';
 import type { Limit, PastLimits } from '../records/settings.ts';
 import type { Usage } from '../usage.ts';
@@ -31,7 +31,10 @@ interface Scope {
   readonly writeOffOf: (limits: Limits) => number | undefined;
 }
 
-/** Returns how many hosts may be down at once. @param unlimited the result without a limit. */
+/**
+ * Returns how many hosts may be down at the same time. @param unlimited the result if there is no
+ * limit.
+ */
 export function downMax(usage: Usage, { limit, writeOff = 0 }: Limits, unlimited: number): number {
   return limit === undefined ? unlimited : usage.slots(limit) + writeOff;
 }
@@ -56,7 +59,7 @@ export function raisesBetween(
     const was = most(before ?? {});
     const is = most(after);
     const down = Math.min(hosts, is);
-    // Each group lets one host go.
+    // Every group allows at least one host to go down.
     if (down <= Math.max(1, Math.min(hosts, was))) return [];
     return [{ what, hosts, before: was, after: is, isByMany: is > was + 1 }];
   });

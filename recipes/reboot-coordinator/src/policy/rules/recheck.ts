@@ -1,4 +1,4 @@
-/** Decides once more about a host that holds a slot, between its grant and its reboot command. */
+/** Reevaluates the rules for a host that holds a slot, between the grant and the reboot command. */
 
 import type { Fleet } from '../fleet.ts';
 import { type FleetHost, isAsked } from '../fleet-host.ts';
@@ -12,22 +12,23 @@ import { blocksOf } from './rules.ts';
 export interface Evidence {
   /** Why conditions are not met after the drain. */
   readonly unmet: readonly string[];
-  /** Whether the time for the answers of the asked hosts is over. */
+  /** Whether the deadline for other hosts to rerun their checks has passed. */
   readonly isLate: boolean;
 }
 
-/** Each of them is asked once more. */
+/** Bounded because each of these hosts is asked to rerun its checks. */
 const redMax = 100;
-/** A fault that returns in a later attempt may be a nightly job. */
+/** A failure that recurs later than this may come from a nightly job rather than the drain. */
 const excuseMs = 3_600_000;
 
 /**
- * Returns the verdict; undefined while it depends on hosts that have not answered.
+ * Returns the recheck result, or undefined while it depends on hosts that haven't responded.
  *
- * A check or a condition that looks at the whole cluster fails as soon as the drain stops a service, and nothing tells
- * this from a new fault. So the first verdict is no. If the same groups or conditions pass again after the undrain, and
- * fail again during a drain that follows at once, the drain is their cause, and they do not count. A condition must fail in
- * the very same way, because one that looks at all alerts may now fail for another alert, too.
+ * A cluster-wide check or condition fails as soon as the drain stops a service, which is
+ * indistinguishable from a new failure, so the first attempt is rejected. If the same groups or
+ * conditions recover after the undrain and fail again during an immediate retry, the drain is the
+ * cause and they are ignored. A condition must fail in exactly the same way, because one that
+ * covers all alerts may now be failing for another alert too.
  */
 export function verdictOn(
   fleet: Fleet,
@@ -40,7 +41,7 @@ export function verdictOn(
   const amongDown = red.filter((one) => isAllDown(fleet, one));
   const suspects = [...new Set([...amongDown.map(groupText), ...unmet])];
   const isExcused = (suspect: string): boolean => excusesOf(host).includes(suspect);
-  // A machine may have died after it turned red.
+  // A machine may have died since it became unhealthy.
   const excused = amongDown.filter((one) => isExcused(groupText(one)) && !owesAnswer(one));
   const ignored = { ...ignoredBy(host), ids: [host, ...excused].map((one) => one.record.id) };
   const budgets = budgetsOf(fleet, record);
@@ -51,7 +52,7 @@ export function verdictOn(
   const doubt = budgetInDoubt(budgets, ignored);
   if (reasons.length === 0 && doubt === undefined)
     return suspects.length === 0 ? { at: what.now } : { at: what.now, suspects };
-  // Also a no waits for the answers, to know all suspects.
+  // Even a rejection waits for the responses, so that it lists all suspects.
   const isAwaited = red.some(owesAnswer) || budgets.some(({ usage }) => usage.count('asked') > 0);
   if (isAwaited && !isLate) return undefined;
   if (reasons.length === 0 && doubt !== undefined) reasons.push(doubtText(doubt, ignored));
@@ -59,10 +60,9 @@ export function verdictOn(
 }
 
 /**
- * Returns the verdict that ends the wait of a drain at once; undefined unless a rule forbids the
- * reboot by now. The hosts that are down do not count against a host whose own checks fail. That
- * host could not serve in their place, and only {@link verdictOn} finds out whether its drain is
- * the cause.
+ * Returns a result that cancels a waiting drain immediately if a rule now forbids the reboot. Hosts
+ * that are down don't count against a host whose own checks are failing: it couldn't serve in their
+ * place, and only {@link recheckAfterDrain} can tell whether its drain is the cause.
  */
 export function callOffOf(fleet: Fleet, host: FleetHost, what: Circumstances): Verdict | undefined {
   const { phase } = host;
@@ -80,7 +80,7 @@ function reasonsAgainst(
   ignored: Ignored,
 ): string[] {
   const group = fleet.group(host.record.group);
-  // The agent asks the members of the store themselves.
+  // The agent checks the store's members directly.
   const known = { ...what, memberFault: undefined };
   const blocks = blocksOf(
     { ...known, fleet, group, host, ignored, canaryResults: new Map() },
@@ -99,7 +99,10 @@ function excusesOf({ phase }: FleetHost): readonly string[] {
   return phase.slot.at < notBefore + excuseMs ? suspects : [];
 }
 
-/** Returns the hosts that have turned red since the grant, if the drained host is red, too. */
+/**
+ * Returns the hosts that have become unhealthy since the grant, if the drained host is unhealthy
+ * too.
+ */
 export function turnedRed(fleet: Fleet, { phase }: FleetHost): FleetHost[] {
   if (phase.kind !== 'drained' || !phase.drain.isRed) return [];
   const grantedAt = phase.slot.at;
@@ -111,7 +114,10 @@ export function turnedRed(fleet: Fleet, { phase }: FleetHost): FleetHost[] {
     .slice(0, redMax);
 }
 
-/** A check of the whole cluster fails on all hosts of a group. A single host rather fails under the load that it has got. */
+/**
+ * A cluster-wide check fails on every host in a group. A lone failure is more likely due to the
+ * extra load.
+ */
 function isAllDown(fleet: Fleet, { record }: FleetHost): boolean {
   const { usage } = fleet.group(record.group);
   return usage.count('up') + usage.count('asked') === 0;
@@ -121,7 +127,7 @@ function groupText({ record }: FleetHost): string {
   return `group ${record.group}`;
 }
 
-/** Agents before 1.1 do not answer while they are red, and do not say since when they are. */
+/** Agents before 1.1 don't respond while unhealthy, and don't record `since` either. */
 function owesAnswer({ health, alive }: FleetHost): boolean {
   return health.kind === 'red' && health.since !== undefined && isAsked(health, alive?.session);
 }

@@ -1,5 +1,6 @@
 /**
- * May this host go? The grant, the verdict after the drain, and the reasons in `status` all come from this one table.
+ * The rules that decide whether a host may reboot. The grant, the recheck after the drain and the
+ * wait reasons in `status` all come from this table.
  */
 
 import { ignoresWindows } from '../fleet-host.ts';
@@ -11,7 +12,7 @@ import * as group from './group-blocks.ts';
 import * as host from './host-blocks.ts';
 import * as limits from './limit-blocks.ts';
 
-/** `verdict`: the second decision, for a host that has drained. */
+/** The second stage is the recheck of a host that has drained. */
 export type Stage = 'grant' | 'verdict';
 
 interface Rule<Case> {
@@ -23,7 +24,10 @@ interface Rule<Case> {
 const grant: readonly Stage[] = ['grant'];
 const both: readonly Stage[] = ['grant', 'verdict'];
 
-/** The rules, grouped by what they read. Their order is that of the reasons, and scripts read the first reason. */
+/**
+ * The rules, grouped by their inputs. Wait reasons are listed in this order, and scripts rely on
+ * the first one.
+ */
 const rules: {
   readonly own: readonly Rule<OwnCase>[];
   readonly group: readonly Rule<GroupCase>[];
@@ -53,7 +57,7 @@ const rules: {
     { stages: both, find: limits.fullGroup },
     { stages: grant, find: limits.raisedGroup },
     { stages: grant, find: group.drainUnderWay },
-    // For the verdict, the coordinator runs the conditions anew.
+    // The coordinator reruns the conditions for the recheck.
     { stages: grant, find: group.unmetCondition },
   ],
   zone: [
@@ -93,7 +97,7 @@ export const zoneBlocks = applying(rules.zone);
 export const neighbourBlocks = applying(rules.neighbours);
 export const fleetBlocks = applying(rules.fleet);
 
-/** The blocks of a group and of the fleet, which many hosts share. */
+/** The group's and the fleet's wait reasons, which many hosts share. */
 export interface SharedBlocks {
   readonly group: readonly Block[];
   readonly fleet: readonly Block[];
@@ -103,7 +107,7 @@ export function sharedBlocks(what: GroupCase, stage?: Stage): SharedBlocks {
   return { group: groupBlocks(what, stage), fleet: fleetBlocks(what, stage) };
 }
 
-/** Returns all reasons why the host may not go. */
+/** Returns every reason why the host may not reboot. */
 export function blocksOf(
   what: HostCase,
   stage: Stage,

@@ -42,7 +42,7 @@ export function blame(
   { at, isPaused = false }: EventContext,
 ): Blame {
   const failure = failureFor(host, event, at);
-  // Work on a host explains anything except a return to the previous version.
+  // While an operator is working on the host, only a rollback or fallback counts against an update.
   return isPaused && failure?.isFallback !== true ? undefined : failure;
 }
 
@@ -151,14 +151,14 @@ function afterStart(host: RegisteredHost, event: Started, at: number): Blame {
   if (trialBoot !== undefined && slot !== undefined && slot.version !== version) return undefined;
   const update = recentUpdate(host, at);
   if (update === undefined) return undefined;
-  // A host that has missed a third version fails its verification, which blames that one.
+  // If the host was meant to boot a third version, verification fails and blames that one instead.
   const target = phase.kind === 'rebooting' ? phase.request.target : undefined;
   if (isOlder(host, booted, version) && [undefined, booted, version].includes(target)) {
     const reason = `it was rolled back to ${booted}`;
     const packages = kernelsAmong(update.packages);
     return { id: `rollback-${at}-${id}`, at, reason, version, packages, ...kernelFallback };
   }
-  // Whoever boots a new version has done so on purpose.
+  // Booting a version that the host has never run is deliberate, not a crash.
   const isNew = booted !== version && !earlier.some((one) => one.version === booted);
   if (reboot !== 'unexplained' || isNew) return undefined;
   const reason = 'it rebooted without a slot after an update';

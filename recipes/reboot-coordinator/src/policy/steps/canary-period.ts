@@ -1,6 +1,6 @@
 /**
- * A host of a canary group is in its canary time from an update until it has been green for
- * `canaryForMs`. Meanwhile a lasting red check blames that update.
+ * A canary host's canary period lasts from an update until the host has been healthy for
+ * `canaryForMs`. During that time, a persistently failing check is blamed on the update.
  */
 import { packagesMax, updateName } from '../records/packages.ts';
 import type { Holding, RegisteredHost } from '../records/phases.ts';
@@ -17,7 +17,9 @@ export interface NewBoot {
   readonly canaryForMs?: number | undefined;
 }
 
-/** Begins the canary time of a host that has just rebooted or installed with this slot. */
+/**
+ * Starts the canary period of a host that has just rebooted or installed updates under this slot.
+ */
 export function withCanaryPeriod(
   host: RegisteredHost,
   { slot, request }: Holding,
@@ -29,11 +31,11 @@ export function withCanaryPeriod(
     ? !isOlder(host, running, slot.version)
     : request.origin === 'source';
   if (forMs === undefined || !isUpdate || slot.wasRed === true) return host;
-  // An update that arrives in the canary time of another shares its blame.
+  // An update that arrives during another's canary period shares the blame for any failure.
   const all = new Set([...(slot.installed ?? []), ...(earlier?.packages ?? [])]);
   const packages = all.size === 0 ? undefined : [...all].slice(0, packagesMax);
   const name = earlier?.version ?? (packages === undefined ? running : updateName(packages));
-  // After another reboot, a library that nothing names could be the cause of a failure.
+  // After another reboot, an unnamed library update could be the cause of a failure.
   const isNewKernel = isNewVersion || (bootId === slot.bootId && earlier?.isNewKernel) || undefined;
   const trying = { version: isNewVersion ? running : name, packages, isNewKernel, forMs };
   return { ...host, trying, services: slot.services };
@@ -62,7 +64,10 @@ export function withProbation(host: RegisteredHost, at: number): RegisteredHost 
   return version === undefined ? host : { ...host, trying: { ...update, version, forMs: 0 } };
 }
 
-/** Notes since when the checks fail in the canary time; undefined if they pass, or blame no update. */
+/**
+ * Records when the checks started failing during the canary period; undefined if they pass or no
+ * update is to blame.
+ */
 export function withRedSince(host: RegisteredHost, redSince: number | undefined): RegisteredHost {
   const { trying } = host;
   return trying === undefined ? host : { ...host, trying: { ...trying, redSince } };
@@ -73,13 +78,19 @@ export interface CanaryCheck {
   readonly at: number;
   /** The session of the agent. */
   readonly session: string;
-  /** Why the checks fail. Undefined if they pass, or a person has taken the host out of service. */
+  /**
+   * Why the checks are failing. Undefined if they pass or an operator has taken the host out of
+   * service.
+   */
   readonly fault: string | undefined;
   /** How long the checks may fail. */
   readonly verifyWithinMs: number;
 }
 
-/** Returns the change of a canary after a run of its checks: it has passed, failed, or turned. */
+/**
+ * Returns the step to write if a canary has passed or failed its period, or its checks have started
+ * or stopped failing.
+ */
 export function canaryChecked(host: RegisteredHost, check: CanaryCheck): Step | undefined {
   const { at, session, fault, verifyWithinMs } = check;
   const { trying, services, health } = host;
@@ -91,7 +102,7 @@ export function canaryChecked(host: RegisteredHost, check: CanaryCheck): Step | 
     if (!isProven || !isOver) return undefined;
     return { host: { ...host, trying: undefined, services: undefined } };
   }
-  // A single red check does not turn the host red.
+  // A single failed check doesn't make the host unhealthy.
   if (health.kind !== 'red' || trying === undefined) return undefined;
   if (redSince === undefined) return { host: withRedSince(host, at) };
   if (at < redSince + verifyWithinMs) return undefined;
@@ -105,7 +116,7 @@ export function canaryChecked(host: RegisteredHost, check: CanaryCheck): Step | 
   };
 }
 
-/** Returns since when the host has been green with its last update. */
+/** Returns when the host's healthy time on its latest update began. */
 function greenSinceUpdate({ running, updatedAt, installed }: RegisteredHost): number {
   return Math.max(running?.since ?? 0, updatedAt ?? 0, installed?.at ?? 0);
 }

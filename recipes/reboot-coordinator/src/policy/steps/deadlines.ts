@@ -38,7 +38,7 @@ function deadlineOf(host: FleetHost, { policy }: FleetGroup): number | undefined
   const { phase, alive } = host;
   if (phase.kind === 'granted') return phase.slot.startBy;
   const step = timedStepOf(host);
-  // A connected agent limits the time of its drain command itself, but never ends an installation.
+  // A connected agent enforces its own drain timeout, but never aborts an installation.
   const isLimited = step === 'draining' && alive !== undefined && phase.kind !== 'installing';
   if (step === undefined || isLimited) return undefined;
   const { overdueAfterMs = policyDefaults.overdueAfterMs, soakMs = policyDefaults.soakMs } =
@@ -62,7 +62,7 @@ function stepOf(fleet: Fleet, host: FleetHost, now: number): Step {
   return overdue(late, step, { at: now, blames, isPaused: host.paused !== undefined });
 }
 
-/** Returns a slot whose host has not begun in time. */
+/** Gives back the slot of a host that didn't start draining in time. */
 export function unused(host: RegisteredHost, now: number): Step {
   return givenBack(host, {
     grant: slotOf(host.phase)?.id ?? '',

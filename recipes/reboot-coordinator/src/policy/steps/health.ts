@@ -1,4 +1,4 @@
-/** Records what the checks of a host have shown, and whether it is still drained. */
+/** Records a host's health check results, and whether it is still drained. */
 
 import {
   type Health,
@@ -22,13 +22,17 @@ export interface CheckRun {
   /** The session of the agent. */
   readonly session: string;
   readonly at: number;
-  /** Whether the agent has found the checks green until shortly before this session. The green time then goes on. */
+  /**
+   * Whether the checks were passing until shortly before this session, in which case the healthy
+   * time keeps accumulating.
+   */
   readonly wasGreen?: boolean | undefined;
 }
 
 /**
- * Records the result of the checks of a host without a slot. This answers a question of the coordinator.
- * @param found is undefined if they have been green for the soak time.
+ * Records the check result of a host without a slot, which also answers a rerun request from the
+ * coordinator.
+ * @param found undefined if the checks have passed for the soak period.
  */
 export function fit(
   host: RegisteredHost,
@@ -49,13 +53,13 @@ export function fit(
   return { host: { ...next, health: red(found, since, unasked(health)) } };
 }
 
-/** Shows why a host with a slot does not serve; undefined if it does. */
+/** Records why a host with a slot isn't serving. Pass undefined if it is. */
 export function checked(host: RegisteredHost, found: Red | undefined): Step {
   const proof = proofOf(host.health);
   return { host: { ...host, health: found === undefined ? proof : red(found, undefined, proof) } };
 }
 
-/** Like {@link checked}, for checks whose failure blames the update. */
+/** Like {@link recordCheck}, but a failure is blamed on the update. */
 export function checkedAfterUpdate(host: RegisteredHost, found: Red | undefined, at: number): Step {
   const redSince = found?.cause === 'check' ? (host.trying?.redSince ?? at) : undefined;
   return checked(withRedSince(host, redSince), found);
@@ -65,23 +69,28 @@ function red({ cause, why }: Red, since: number | undefined, proof: Proof): Heal
   return { kind: 'red', cause, why: why.slice(0, 500) || 'red', since, proof };
 }
 
-/** Returns the proof of a host, without an open question. */
+/** Returns the host's soak state, dropping any pending rerun request. */
 export function unasked(health: Health): Proof {
   const proof = proofOf(health);
   return proof.kind === 'asked' ? { kind: 'unproven' } : proof;
 }
 
-/** Replaces the proof of a host. A red host stays red. */
+/** Replaces the host's soak state. An unhealthy host stays unhealthy. */
 export function withProof(host: RegisteredHost, proof: Proof): RegisteredHost {
   return { ...host, health: host.health.kind === 'red' ? { ...host.health, proof } : proof };
 }
 
-/** Asks the agent to run the checks once more. Until it has answered, no decision counts on the host. */
+/**
+ * Asks the agent to rerun its checks. Until it responds, no decision relies on the host being up.
+ */
 export function asked(host: RegisteredHost, session: string): Step {
   return { host: withProof(host, { kind: 'asked', session }) };
 }
 
-/** Notes a drain of which the record knows nothing, for example because the host was decommissioned meanwhile. */
+/**
+ * Records a drain that is missing from the record, for example because the host was decommissioned
+ * in the meantime.
+ */
 export function leftDrained(host: RegisteredHost): Step | undefined {
   return isHolding(host.phase) ? undefined : { host: { ...host, isDrained: true } };
 }

@@ -4,7 +4,10 @@ import type { RefusedMachine } from '../records/records.ts';
 import { cloneAdvice, cloneSilenceMs, type HostFacts, whyOther } from './registration.ts';
 import type { Step } from './step.ts';
 
-/** With more machines, the oldest is replaced, at most once an hour: each of them tries again every few seconds. */
+/**
+ * Beyond this many machines, the oldest is replaced, but at most once an hour because each one
+ * retries every few seconds.
+ */
 const machinesMax = 5;
 const replaceAfterMs = 3_600_000;
 
@@ -25,7 +28,7 @@ export function replacementHint(id: string, option = ''): string {
   );
 }
 
-/** Records the machine that `registered` has refused. Returns undefined if the machine is known already. */
+/** Records a machine that `registerHost` has rejected. Returns undefined if it is already known. */
 export function refused(
   host: RegisteredHost,
   { bootedAt, ...facts }: HostFacts,
@@ -75,7 +78,7 @@ function withRefused(
   };
 }
 
-/** Only the boot distinguishes a copy that has the secret and the hardware of the host. */
+/** A copy with the host's secret and hardware ID can only be told apart by its boot ID. */
 function isSame(host: RegisteredHost, one: RefusedMachine, other: RefusedMachine): boolean {
   if (one.credential !== other.credential || one.hardware !== other.hardware) return false;
   const isCopy = one.credential === host.credential && one.hardware === host.hardware;

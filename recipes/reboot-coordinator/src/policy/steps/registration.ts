@@ -1,4 +1,4 @@
-/** A host joins the fleet, reports its properties, and leaves. */
+/** The steps by which a host joins the fleet, reports its properties and leaves. */
 
 import { PolicyError } from '../fault.ts';
 import type { Labels } from '../records/labels.ts';
@@ -34,11 +34,14 @@ export interface StartContext extends Pick<EventContext, 'isPaused'>, Pick<Start
   readonly wasStoppedCleanly?: boolean | undefined;
 }
 
-/** systemd fills an empty /etc/machine-id from the file of D-Bus. */
+/** systemd fills an empty /etc/machine-id from D-Bus's copy. */
 export const cloneAdvice =
   "delete /etc/machine-id, /var/lib/dbus/machine-id and the agent's state directory, then run systemd-machine-id-setup (or set --id instead)";
 
-/** The agent of a clone tries to register every few minutes, and renews `seenAt` after a third of this time. */
+/**
+ * A clone's agent tries to register every few minutes, and refreshes `seenAt` after a third of this
+ * time.
+ */
 export const cloneSilenceMs = 15 * 60_000;
 
 export function isLivingClone({ clone }: RefusedMachine, now: number): boolean {
@@ -87,7 +90,7 @@ export function registered(
     hardware,
   };
   const hasRebooted = host.bootId !== undefined && bootId !== host.bootId;
-  // A second boot during the soak is none that the slot was granted for.
+  // The slot doesn't cover a second boot during the soak period.
   const isPlanned = isHolding(host.phase) && !['granted', 'verifying'].includes(host.phase.kind);
   const isOrderly =
     (wasStoppedCleanly === true || stoppedAt !== undefined) && version === host.version;
@@ -133,8 +136,9 @@ export function whyOther(
 }
 
 /**
- * Notes the orderly stop of an agent, where that matters. Returns undefined for a host with a slot, which may be rebooting.
- * @param isLeaving whether the host does not come back.
+ * Records an agent's graceful shutdown, where that matters. Returns undefined for a host with a
+ * slot, which may be rebooting.
+ * @param isLeaving whether the host is leaving the fleet permanently.
  */
 export function agentStopped(
   host: RegisteredHost,

@@ -1,4 +1,4 @@
-/** A host asks for a reboot, waits in the queue, or no longer needs one. */
+/** The steps by which a host requests a reboot, waits in the queue or withdraws its request. */
 import {
   failureOf,
   isHolding,
@@ -109,7 +109,10 @@ export function withdrawn({ loop, ...host }: RegisteredHost, at: number): Step |
   return loop === undefined || isHolding(host.phase) ? undefined : { host };
 }
 
-/** Ends the quarantine of a host, and the failure of a host that is in service. Returns undefined if it has neither. */
+/**
+ * Lifts a host's quarantine, and clears its failure if it is in service. Returns undefined if it
+ * has neither.
+ */
 export function forgiven({ loop, repeats, ...host }: RegisteredHost, at: number): Step | undefined {
   if (host.phase.kind === 'failed') return { host: { ...host, phase: idle(at) } };
   return (loop ?? repeats) === undefined ? undefined : { host };
@@ -119,7 +122,7 @@ function idle(since: number): Phase {
   return { kind: 'idle', since, lastFailure: undefined };
 }
 
-/** The cause by which repeated reboots of a host are counted. */
+/** Returns the key under which a host's repeated reboots are counted. */
 export function causeOf(host: Pick<RegisteredHost, 'version'>, request: Request): string {
   return newVersionOf(host, request) ?? request.reason;
 }
@@ -132,8 +135,9 @@ export function newVersionOf(
 }
 
 /**
- * Returns how many reboots have not helped. The need may vanish for some seconds after each boot, or its text may change.
- * So unless it has a new version ahead, all reboots of the day count that brought no other version.
+ * Counts the reboots that haven't helped. The reason may vanish briefly after each boot or change
+ * its wording, so unless a new version is pending, every reboot that day that didn't change the
+ * version counts.
  */
 function loopOf(host: RegisteredHost, request: Request): NonNullable<RegisteredHost['loop']> {
   const cause = causeOf(host, request);

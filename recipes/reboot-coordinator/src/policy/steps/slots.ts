@@ -1,6 +1,6 @@
 /**
- * The steps of a host from the grant of a slot to its release. A step names the id of its slot, and throws a PolicyError
- * if the host holds another one, or is in another phase.
+ * A host's state transitions from the grant of a slot to its release. A step takes the slot ID, and
+ * throws a PolicyError if the host holds a different slot or is in the wrong phase.
  */
 
 import { PolicyError } from '../fault.ts';
@@ -97,15 +97,15 @@ export function draining(
   return { host: { ...host, phase: next }, kind: 'draining' };
 }
 
-/** Shows for what the drain waits. */
+/** Records what the drain is waiting for. */
 export function withWait(host: RegisteredHost, grant: string, wait: Grant['wait']): Step {
   const phase = held(host, grant, inDrain);
   return { host: { ...host, phase: moved(phase, drainOf(phase.slot, wait)) } };
 }
 
 /**
- * Asks for the verdict.
- * @param target the version that the host would run now. Another one may have been installed during the drain.
+ * Requests the recheck.
+ * @param target the version that the host would boot now, which may have changed during the drain.
  */
 export function drained(
   host: RegisteredHost,
@@ -143,7 +143,10 @@ export function calledOff(host: RegisteredHost, verdict: Verdict): Step {
   return { host: { ...host, phase: moved(phase, { kind: 'calledOff', verdict }) } };
 }
 
-/** @throws PolicyError if the host may no longer begin what cannot be undone. */
+/**
+ * @throws PolicyError if the host may no longer start an installation or a reboot, which can't be
+ * undone.
+ */
 function permitted(host: RegisteredHost, grant: string, at: number): Holding {
   const phase = held(host, grant, ['granted', ...inDrain]);
   if (phase.kind === 'calledOff') throw new PolicyError('the reboot was canceled');
@@ -169,7 +172,10 @@ export function installing(host: RegisteredHost, grant: string, at: number): Ste
   return { host: { ...withAttempt(host), phase: next, newKernels }, kind: 'installing' };
 }
 
-/** Notes that the host does not have these packages of its installation, so that they do not count as tried. */
+/**
+ * Removes packages that the host doesn't have from the slot's installed list, so that they don't
+ * count as tested.
+ */
 export function lacking(host: RegisteredHost, packages: readonly string[]): RegisteredHost {
   const phase = holding(host);
   const installed = phase.slot.installed?.filter((one) => !packages.includes(one));
@@ -194,7 +200,7 @@ export function rolledBack(
   };
 }
 
-/** Lets a host whose installation asks for a reboot drain again. */
+/** Sends the host back to draining because its installation requires a reboot. */
 export function installed(host: RegisteredHost, grant: string, at: number): Step {
   const phase = held(host, grant, ['installing']);
   return { host: { ...host, phase: moved(phase, drainOf(phase.slot), at) } };
@@ -222,14 +228,14 @@ export function verifying(host: RegisteredHost, boot: NewBoot): Step {
   const isSameBoot = bootId === was.slot.bootId;
   if (isSameBoot && !hasInstalled)
     throw new PolicyError('the boot ID is unchanged: the host has not rebooted');
-  // A reboot that was called off has no target to compare with.
+  // A canceled reboot has no target version to compare with.
   const phase = isSameBoot ? { ...was, request: { ...was.request, target: undefined } } : was;
   const booted = withVersion({ ...(hasInstalled ? host : withAttempt(host)), bootId }, version, at);
   const back = withCanaryPeriod(booted, was, boot);
   if (phase.kind !== 'overdue') {
     return { host: { ...back, phase: moved(phase, { kind: 'verifying' }, at) }, kind: 'verifying' };
   }
-  // An overdue host stays overdue until its checks are green.
+  // An overdue host stays overdue until its checks pass.
   const late = { ...phase, step: 'verifying' } as const;
   return {
     host: { ...back, phase: late },
@@ -266,8 +272,8 @@ export interface Failed extends EventContext {
   /** Whether the host is in service despite the failure, for example after a rollback. Otherwise it keeps its slot. */
   readonly isInService: boolean;
   /**
-   * `update`: the failure counts for the breaker of the group, and against the version or the packages. `kernel`: a kernel
-   * has failed its trial, which stops it.
+   * `update`: the failure counts toward the group's circuit breaker, and against the version or
+   * packages. `kernel`: a kernel failed its trial boot, which blocks it.
    */
   readonly blames: 'update' | 'kernel' | 'nothing';
 }
@@ -277,7 +283,7 @@ export function failed(host: RegisteredHost, what: Failed): Step {
   const { at, reason, isInService } = what;
   const counted = countedFailure(host, what);
   const failure = { at, reason, version: counted?.version };
-  // An update is blamed once, so that a person can end its stop.
+  // Blame an update only once, so that an operator can unblock it.
   const trying = counted === undefined ? host.trying : undefined;
   const phase: Phase = isInService
     ? { kind: 'failed', since: at, failure }
@@ -334,7 +340,7 @@ function countedFailure(
   );
 }
 
-/** Releases the slot by order of an operator. */
+/** Releases the slot at an operator's request. */
 export function released(
   host: RegisteredHost,
   at: number,

@@ -1,7 +1,7 @@
 import type { RegisteredHost, Slot } from '../records/phases.ts';
 import type { FailureRecord, HistoryKind } from '../records/records.ts';
 
-/** A change of a host, written in one transaction that compares the revision of its record. */
+/** A change to a host, written in one transaction that is conditional on its record's revision. */
 export interface Step {
   readonly host: RegisteredHost;
   /** The kind of the history row. If undefined, no row is written. */
@@ -10,6 +10,6 @@ export interface Step {
   /** A failure that counts for the breaker and against its version. It replaces one with the same `id`. */
   readonly failure?: (Omit<FailureRecord, 'host' | 'group'> & { readonly id: string }) | undefined;
   readonly releases?: Slot | undefined;
-  /** Whether the order to reboot the host ends. An agent ends it itself, after the boot. */
+  /** Whether to delete the operator's reboot request. An agent does that itself after booting. */
   readonly endsOrder?: boolean | undefined;
 }

@@ -1,4 +1,4 @@
-/** The reasons for which a host is not known to be patched, and what follows from each. */
+/** The reasons why a host may be unpatched, stored as `unknownNeed`, and how each is handled. */
 import type { RegisteredHost } from '../records/phases.ts';
 import type { DoubtCause, HostRecord } from '../records/records.ts';
 import type { Step } from './step.ts';
@@ -7,9 +7,12 @@ type UnknownNeed = NonNullable<HostRecord['unknownNeed']>;
 export type Doubt = Omit<UnknownNeed, 'since'>;
 
 interface Rule {
-  /** Whether the host gets no slot meanwhile. An order for this very host can override that if a reboot may be the repair. */
+  /**
+   * Whether the issue keeps the host from getting a slot. An operator's request for this specific
+   * host can override issues that a reboot might fix.
+   */
   readonly holdsBack: 'always' | 'unless ordered' | 'no';
-  /** For how long it is ordinary, so that nobody is told. */
+  /** How long the issue counts as routine and raises no alert. */
   readonly quietMs: number;
 }
 
@@ -28,7 +31,7 @@ const rules: Readonly<Record<DoubtCause, Rule>> = {
   outdated: { holdsBack: 'no', quietMs: 0 },
 };
 
-/** The rule for a source that fails, and for causes of later versions. */
+/** The rule for a failing source, and for causes added by later versions. */
 const ruleDefault: Rule = { holdsBack: 'no', quietMs: 0 };
 
 export const unanswered: Doubt = { cause: 'unanswered', why: 'its sources have not answered yet' };
@@ -52,12 +55,11 @@ export function yieldsToOrder(doubt: Doubt): boolean {
   return ruleOf(doubt).holdsBack !== 'always';
 }
 
-/** Returns whether a person should look at the host. */
 export function needsPerson(need: UnknownNeed, now: number): boolean {
   return Math.max(0, now - need.since) >= ruleOf(need).quietMs;
 }
 
-/** Records a doubt, or with undefined that there is none. Returns undefined if nothing changes. */
+/** Records an issue, or clears it if given undefined. Returns undefined if nothing changes. */
 export function doubted(
   host: RegisteredHost,
   doubt: Doubt | undefined,

@@ -184,7 +184,7 @@ class BadDays {
     }
   }
 
-  /** Ends what waits for an operator, such as an open breaker. */
+  /** Resolves whatever is waiting for an operator, such as a halted rollout. */
   async #followStatus(): Promise<void> {
     const fleet = this.#fleet;
     if (this.#tiers.some(({ stoppedSince }) => stoppedSince.has('pause'))) return;

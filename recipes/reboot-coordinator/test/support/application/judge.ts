@@ -15,13 +15,18 @@ export type Rule = (typeof rules)[number];
 
 /** Nobody can know of what went wrong within this time before a reboot command. */
 const unknowableMs = 3_000;
-/** A person must be told within this time. It is longer than a host may take to come back. */
+/**
+ * An operator must be notified within this time, which is longer than a host may take to come back.
+ */
 const patienceMs = 20 * 60_000;
 /** The time between two calls of `checkMessages`. */
 const lookMs = 60_000;
 const routineKinds: readonly string[] = ['granted', 'done', 'unplanned reboot'];
 
-/** Judges reboots by what the application does and by the messages that a person gets. Reads no record of a host. */
+/**
+ * Checks reboots against the application's behavior and the operator's notifications. Reads no host
+ * records.
+ */
 export class Judge implements Witness {
   /** The first violation of each rule. */
   readonly violations = new Map<Rule, string>();
@@ -113,7 +118,7 @@ export class Judge implements Witness {
     monitor.reach('something that a person must be told');
     const startMs = monitor.wallMs - cluster.now;
     const isAbout = (one: Service | Tier, { at, host, group }: HistoryEntry): boolean => {
-      // A host that had asked before its detector broke reboots all the same.
+      // A host that requested a reboot before its detector broke still reboots.
       const fromMs = Math.min(
         this.#rebootedAt.get(one) ?? 0,
         (this.#brokeAt.get(one) ?? since) - 2 * lookMs,

@@ -7,9 +7,9 @@ import type { Machine, TestFleet } from '../fleet.ts';
 export interface Setup {
   readonly name: string;
   readonly size: number;
-  /** How many hosts the operator means to lose at once. */
+  /** How many hosts the operator allows to be down concurrently. */
   readonly limit: number;
-  /** Whether a check asks for the service of its host, or for those of all hosts. */
+  /** Whether a check covers the service on its own host or on all hosts. */
   readonly check: 'own' | 'all';
   /** Whether a drain takes the host out of the balancer, or stops its service. */
   readonly drain: 'balancer' | 'stop';
@@ -59,7 +59,7 @@ export interface Drain {
   readonly at: number;
   /** Whether the host served when the drain began. */
   readonly hasServed: boolean;
-  /** Whether something else went wrong during the drain before, which was called off. */
+  /** Whether something else went wrong during the previous, canceled drain. */
   readonly followsTrouble: boolean;
 }
 

@@ -20,13 +20,12 @@ type Message = Pick<HistoryEntry, 'kind' | 'host' | 'group' | 'version'>;
 
 /**
  * Knows which versions are really bad. It sees the machines, the operator's commands and the
- * messages, but no record.
- * Requires that:
- * - A version counts as tested only for the time in which a host was green on it.
- * - What has stopped a rollout stays until a person ends that very thing.
- * - Of a group of several hosts, one stays up.
- * - A person hears of a host that stays unpatched.
- * - Only a bad version is blamed, and its failures stop it.
+ * messages, but no records. Requires that:
+ * - A version counts as tested only for the time that a host was healthy on it.
+ * - A block or halt stays until an operator lifts that specific one.
+ * - In a group of several hosts, one stays up.
+ * - An operator is notified of a host that stays unpatched.
+ * - Only a bad version is blamed, and its failures block it.
  */
 export class Judge implements Witness {
   readonly violations = new Map<keyof typeof rules, string>();
@@ -35,7 +34,7 @@ export class Judge implements Witness {
   readonly servers: Server[] = [];
   /** The canary of each group. */
   readonly canaries = new Map<string, string>();
-  /** When a person was told of a stop, by version or group. */
+  /** When an operator was notified of a block or halt, by version or group. */
   readonly #stops = new Map<string, number>();
   /** The failures that nobody has forgiven, in simulated time without the skipped days. */
   #failures: { server: Server; release: Release; at: number; wall: number }[] = [];
@@ -128,13 +127,13 @@ export class Judge implements Witness {
     }
   }
 
-  /** A person has resumed a group that was not paused. */
+  /** An operator has resumed a group that was not paused. */
   breakerReset(group: string): void {
     this.#stops.delete(group);
     this.#failures = this.#failures.filter(({ server }) => server.group !== group);
   }
 
-  /** A person has booted or removed a machine before the coordinator could know of its failure. */
+  /** An operator booted or removed a machine before the coordinator could learn of its failure. */
   forgetRecent(): void {
     const { now } = this.#fleet.cluster;
     this.#failures = this.#failures.filter(({ at }) => now - at > knownAfterMs);

@@ -137,7 +137,7 @@ class Months {
       const server = this.#chance.pick(this.#servers);
       const isGood = this.#judge.releaseOf(server.machine.running).flaw === undefined;
       if (!isGood || !server.machine.isInService) return;
-      // A red canary looks like a bad update, so the manual asks for a pause.
+      // An unhealthy canary looks like a bad update, so the manual recommends a pause.
       const scope = this.#isInCanaryTime(server) ? { host: server.id } : undefined;
       if (scope) await this.#fleet.run(this.#operator.pause(scope, 'a maintenance'));
       server.setMaintenance(true);
@@ -228,7 +228,7 @@ class Months {
 
   async #finish(): Promise<void> {
     for (let days = 0; days < 8; days++) {
-      // Hosts may go on to a bad version before the good one arrives.
+      // Hosts may move to a bad version before the good one arrives.
       if (days < 2) {
         await this.#rollBack();
         this.#release();

@@ -18,7 +18,7 @@ export interface Witness {
   hasFailed(server: Server, release: Release): void;
 }
 
-/** A machine whose version may be bad. It knows for how long it really was green on each version. */
+/** A machine whose version may be bad. It tracks how long it was really healthy on each version. */
 export class Server {
   readonly machine: Machine;
   readonly group: string;
@@ -67,7 +67,7 @@ export class Server {
     return this.machine.id;
   }
 
-  /** Returns the longest time for which the machine was green on a version without a break. */
+  /** Returns the longest time that the machine was continuously healthy on a version. */
   greenMsOn(version: string): number {
     const running =
       this.machine.running === version ? this.#now - (this.#greenSince ?? this.#now) : 0;

@@ -170,7 +170,7 @@ class Rollouts {
     if (first === undefined) return;
     const isRed = first.isReachable && !first.works;
     if (isRed) await this.#oneOf(this.#reactions, first, update);
-    // By now the host has failed, or has stayed red, or is overdue.
+    // By now the host has failed, has stayed unhealthy, or is overdue.
     await judge.watch(first.isReachable ? 2 * this.#verifyWithinMs : this.#overdueMs);
     for (const server of judge.servers.filter(isHit)) {
       if (server.serves || this.#chance.oneIn(2)) await this.#repair(server, update);
@@ -178,7 +178,7 @@ class Rollouts {
     }
   }
 
-  /** What may happen to a red host before `verifyWithinMs` has passed. */
+  /** What may happen to an unhealthy host before `verifyWithinMs` has passed. */
   readonly #reactions: Events = {
     'a red host that is left alone': () => {},
     'a red host that is replaced at once': (first, update) => this.#replace(first, update),
@@ -188,7 +188,7 @@ class Rollouts {
     },
   };
 
-  /** None of these ends the stop of an update. */
+  /** None of these unblocks an update. */
   readonly #routines: Record<string, () => unknown> = {
     'no command': () => {},
     'a resume of the group': () => this.#command((operator) => operator.resume({ group })),
@@ -214,7 +214,7 @@ class Rollouts {
     if (this.#setUp.hasTrials) await this.judge.expectReboot(server, rolloutMs);
   }
 
-  /** The operator finds the name of the stop in `status`. */
+  /** The operator finds the blocked version's name in `status`. */
   async #resume({ id }: Update): Promise<void> {
     const { stoppedVersions = [] } = await this.#command((operator) => operator.status());
     this.judge.shown.delete(id);
@@ -267,7 +267,7 @@ class Rollouts {
     judge.servers.push(server);
   }
 
-  /** Lockstep can hold back other packages than the kernel only if it installs them. */
+  /** Lockstep can block packages other than the kernel only if it installs them. */
   #anyPackage(): string {
     return this.#setUp.installs && this.#chance.oneIn(2) ? 'nginx' : 'linux';
   }

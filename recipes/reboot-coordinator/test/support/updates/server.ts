@@ -30,7 +30,7 @@ export interface Witness {
 /** How the agent of a machine is started. */
 export interface SetUp {
   readonly options: Partial<AgentOptions>;
-  /** Otherwise a timer installs each update at once. */
+  /** Otherwise a timer installs each update immediately. */
   readonly installs: boolean;
   readonly hasTrials: boolean;
 }
@@ -164,7 +164,7 @@ export class Server {
     if (!this.setUp.installs && this.isReachable) this.#unpack(name, version);
   }
 
-  /** A person chooses an earlier kernel for the next boot, or installs an earlier package. */
+  /** An operator selects an earlier kernel for the next boot, or installs an earlier package. */
   goBackTo(name: string, version: string): void {
     if (name === 'linux' && this.setUp.hasTrials) this.loader.kept = version;
     else this.#unpack(name, version);

@@ -2,7 +2,10 @@ import type { GroupPolicy, HistoryEntry } from '@lockstep/reboot-coordinator';
 import type { TestFleet } from '../fleet.ts';
 import { type Flaw, Server, type Witness } from './server.ts';
 
-/** Servers with one repository. It judges by what the machines really do, and by the messages that a person gets. */
+/**
+ * Servers that share a repository. Checks what the machines really do, and the operator's
+ * notifications.
+ */
 export class Site implements Witness {
   readonly fleet: TestFleet;
   readonly servers: Server[] = [];
@@ -61,7 +64,10 @@ export class Site implements Witness {
     return (await this.fleet.history()).filter((row) => row.kind === kind);
   }
 
-  /** Runs until nothing has begun for some time, and each host that holds a slot has failed for good. */
+  /**
+   * Runs until nothing has started for a while, and every host that holds a slot has failed
+   * permanently.
+   */
   async settle(): Promise<void> {
     const { monitor } = this.fleet;
     for (let round = 0, quiet = 0; quiet < 3; round++) {

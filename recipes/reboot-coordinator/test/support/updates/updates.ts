@@ -7,8 +7,8 @@ import { Site } from './site.ts';
 const rounds = 3;
 
 /**
- * Gives a fleet good and bad packages and kernels, with an accident during each rollout. Afterwards a person repairs what
- * only a person can, and a good kernel must reach every host.
+ * Gives a fleet good and bad packages and kernels, with an accident during each rollout. Afterward
+ * an operator makes the repairs that can't be automatic, and a good kernel must reach every host.
  */
 export async function updates(
   seed: number,
@@ -123,7 +123,7 @@ class Story {
     },
   };
 
-  /** Withdraws bad packages, and ends the stops of groups. A bad kernel stays installed and stopped. */
+  /** Withdraws bad packages and resumes halted groups. A bad kernel stays installed and blocked. */
   async #repair(): Promise<void> {
     const { fleet, servers, flaws } = this.site;
     for (const { offered, installed } of servers) {
@@ -133,7 +133,7 @@ class Story {
     }
     await fleet.pass(60_000);
     const { hosts, stoppedVersions = [] } = await fleet.status();
-    // A power failure during a trial stops a good kernel, too.
+    // A power failure during a trial boot blocks even a good kernel.
     for (const { version } of stoppedVersions.filter((one) => !flaws.has(one.version)))
       await fleet.run(fleet.operator.resume({ version }));
     for (const { id } of hosts.filter(({ isQuarantined }) => isQuarantined))

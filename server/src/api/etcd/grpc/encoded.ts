@@ -1,6 +1,8 @@
 import { prefixBytes, writePrefix } from '../../../etcd/messages/message-reader.ts';
 
-/** Encodes a large response in many turns of the event loop, so that other requests run in between. */
+/**
+ * Encodes a large response over many event loop iterations, so that other requests run in between.
+ */
 export interface InTurns {
   /** The estimated number of bytes. */
   readonly size: number;
@@ -18,7 +20,7 @@ export class Encoded {
   readonly size: number;
   #frame: Buffer | undefined;
 
-  /** Returns a response that is always encoded in many turns. */
+  /** Returns a response that is always encoded incrementally. */
   static large(inTurns: InTurns): Encoded {
     const refuse = (): never => {
       throw new Error('prepare() was not called');

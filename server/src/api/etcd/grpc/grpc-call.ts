@@ -20,14 +20,16 @@ export interface GrpcCallSetup {
   admit(call: Call): void;
   failure(thrown: unknown): GrpcError;
   readonly counts: CallCounts;
-  /** Counts the large replies that are not encoded yet, if they share no memory with a store. */
+  /**
+   * Counts the bytes of large replies that await encoding, unless they share memory with a store.
+   */
   readonly waitingReplies?: { bytes: number } | undefined;
 }
 
 export interface CallHost {
   readonly setup: GrpcCallSetup;
   readonly sendQuota: SendQuota;
-  /** For small responses, so that they pass large ones. */
+  /** A separate quota for small responses, so that they can overtake large ones. */
   readonly smallQuota: SendQuota;
   readonly receiveQuota: ReceiveQuota;
   readonly commonName: string | undefined;

@@ -73,7 +73,7 @@ export type Handlers<Service extends DescService> = {
   readonly [Name in keyof Service['method']]: Handler<Service['method'][Name]>;
 };
 
-/** The handlers that do not follow from the row of a plain method. */
+/** The handlers that are not derived from the table in `plain-methods.ts`. */
 export type OwnHandlers<Service extends DescService> = Omit<Handlers<Service>, PlainEtcdName>;
 
 const kinds = {

@@ -3,7 +3,7 @@ import type { ByteBudget } from '../../byte-budget.ts';
 
 export interface ReceiveQuotaOptions {
   readonly bytesMax: number;
-  /** Of all connections together. */
+  /** The budget shared by all connections. */
   readonly all: ByteBudget;
 }
 

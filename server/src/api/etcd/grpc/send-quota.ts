@@ -3,7 +3,7 @@ import type { UnreadBytes } from '../../unread-bytes.ts';
 export interface SendQuotaOptions {
   /** Limit for one connection, above which responses wait. A waiting response is not encoded yet. */
   readonly bytesMax: number;
-  /** Of all connections together; at its limit, the responses of ranges are refused. */
+  /** The budget shared by all connections. At its limit, range responses are refused. */
   readonly all: UnreadBytes;
 }
 

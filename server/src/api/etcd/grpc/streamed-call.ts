@@ -11,7 +11,7 @@ const heldBytesMax = 64 * 1024;
 
 /** A server-streaming or bidirectional call. */
 export class StreamedCall extends GrpcCall {
-  /** Responses to send at the end of this turn of the event loop. */
+  /** Responses to send at the end of this event loop iteration. */
   #unsent: Buffer[] = [];
   /** Response bytes that the client has not read yet. */
   #held = 0;

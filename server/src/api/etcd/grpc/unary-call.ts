@@ -6,14 +6,17 @@ import { Encoded } from './encoded.ts';
 import { GrpcCall, okTrailers, responseHead } from './grpc-call.ts';
 import type { Method } from './method.ts';
 
-/** Size of the pieces in which a response is written; written pieces show that the client reads. */
+/**
+ * Responses are written in chunks of this size. Each completed write shows that the client is
+ * reading.
+ */
 const pieceBytes = 256 * 1024;
 
 export class UnaryCall extends GrpcCall {
   /** Writes the response; set while the response waits for the quota. */
   #waiting: (() => void) | undefined;
   #quota = this.host.smallQuota;
-  /** Its part of `waitingReplies`. */
+  /** This call's share of `waitingReplies`. */
   #keptBytes = 0;
 
   protected override begin(method: Method & { kind: 'unary' }): void {
@@ -50,7 +53,8 @@ export class UnaryCall extends GrpcCall {
     const isFull =
       !sendQuota.isOpen ||
       (bytes >= largeBytes && kept > 0 && kept + bytes > sendQuota.all.bytesMax);
-    // Other methods have small responses, or have already changed keys, so that the client must not repeat the call.
+    // Other methods either have small responses or have already changed keys and must not be
+    // retried.
     if (method.name === 'Range' && isFull) {
       this.fail(new TableError('too_many_requests'));
       return;

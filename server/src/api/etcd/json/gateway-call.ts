@@ -30,7 +30,7 @@ export interface GatewayCallSetup {
   readonly counts: CallCounts;
 }
 
-/** A call with JSON messages. Methods never throw; errors are passed to {@link CallOutlet.fail}. */
+/** A call with JSON messages. Methods never throw; errors are passed to {@link CallSink.fail}. */
 export class GatewayCall implements Call {
   readonly metadata: (name: string) => string | undefined;
   readonly #method: Method;
@@ -111,7 +111,7 @@ export class GatewayCall implements Call {
     this.#over(grpcCodes.canceled);
   }
 
-  /** Called when {@link CallOutlet.hasRoom} is true again. */
+  /** Called when {@link CallSink.canSend} is true again. */
   drained(): void {
     for (const go of this.#whenRoom.splice(0)) go();
     if (!this.#isOver) this.#answers?.onRoom();

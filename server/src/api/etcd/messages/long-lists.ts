@@ -1,4 +1,7 @@
-/** Responses with long lists. They are encoded in many turns of the event loop, so that other requests run in between. */
+/**
+ * Responses with long lists are encoded over many event loop iterations, so that other requests run
+ * in between.
+ */
 import type { ByteString, Header, LeaseId } from '@lockstep/client/protocol';
 import { keyValueMessage } from '../../../core/messages/requests.ts';
 import { prefixBytes, writePrefix } from '../../../etcd/messages/message-reader.ts';
@@ -8,7 +11,7 @@ import type { KeyValue, LeaseTimeToLiveReply, RangeReply } from '../../../store.
 import type { InTurns } from '../grpc/encoded.ts';
 import { writeHeader } from './header.ts';
 
-/** It takes about a millisecond to encode so many bytes. */
+/** Encoding this many bytes takes about a millisecond. */
 const sliceBytes = 256 * 1024;
 /** Size of an item without its key and value. */
 const itemBytesMax = 64;

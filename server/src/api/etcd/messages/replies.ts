@@ -1,4 +1,4 @@
-/** Writes replies of the store as responses of etcd's KV service. */
+/** Encodes store replies as responses of etcd's KV service. */
 import type { Header } from '@lockstep/client/protocol';
 import {
   keyValueMessage,
@@ -23,7 +23,7 @@ export function encodeReply<Type extends OperationType>(
   return new Encoded(() => encode(header, (writer) => writeReply(writer, type, reply)));
 }
 
-/** A large range is encoded in many turns of the event loop. */
+/** A large range is encoded over many event loop iterations. */
 export function encodeRange(reply: RangeReply, header: Header): Encoded {
   let size = 0;
   for (const { key, value } of reply.kvs) size += key.length + value.length;

@@ -1,4 +1,4 @@
-/** Converts messages of etcd's API to requests of the store. The service validates them. */
+/** Converts etcd API messages to store requests. The service validates them. */
 
 import { emptyBytes, noLease, TableError } from '@lockstep/client/protocol';
 import {

@@ -13,8 +13,8 @@ export interface MemberUrls {
   readonly clientScheme: Scheme;
   readonly peerScheme: Scheme;
   /**
-   * The address of a gateway, which is that of each member for its clients: etcd's clients replace their endpoints by the
-   * addresses in the member list.
+   * A gateway's address, which is reported for every member because etcd clients replace their
+   * endpoints with the addresses in the member list.
    */
   readonly gateway?: string | undefined;
 }

@@ -21,7 +21,7 @@ import {
   txnRequestOf,
 } from '../messages/requests.ts';
 
-/** Size of one piece of a streamed range, in bytes of keys and values. */
+/** Chunk size of a streamed range, in bytes of keys and values. */
 const pieceBytes = 256 * 1024;
 
 export function kvHandlers(service: Service): Handlers<typeof KV> {
@@ -65,7 +65,10 @@ function optionsOf({ serializable }: RangeMessage): ReadOptions {
   return { serializable, minRevision: 0 };
 }
 
-/** Yields a range in pieces of the same revision. Only the last piece has `header`, `more` and `count`, as in etcd. */
+/**
+ * Yields a range in chunks, all at the same revision. Only the last has `header`, `more` and
+ * `count`, as in etcd.
+ */
 async function* pieces(service: Service, caller: Caller, message: RangeMessage) {
   refuseUnstreamable(message);
   const request = rangeRequestOf(message);
@@ -75,7 +78,7 @@ async function* pieces(service: Service, caller: Caller, message: RangeMessage) 
     yield encodeRangePart(reply, service.header(reply.stamp));
     return;
   }
-  // The first read returns the count and sets the revision of all pieces.
+  // The first read returns the count and pins the revision for all chunks.
   const count = { ...request, countOnly: true, limit: 0 };
   const counted = await service.run('kv.range', caller, count, options);
   const revision = request.revision || counted.stamp.revision;

@@ -14,7 +14,7 @@ import { encodeLeasesInChunks, leaseKeysInTurns } from '../messages/long-lists.t
 
 /** Concurrent renewals per stream. At this limit, no further renewal is read until all are answered. */
 const renewalsMax = 1_000;
-/** Longer lists are encoded in many turns of the event loop. */
+/** Longer lists are encoded over many event loop iterations. */
 const shortListMax = 1_000;
 
 export function leaseHandlers(service: Service): Handlers<typeof Lease> {

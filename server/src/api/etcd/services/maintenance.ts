@@ -73,7 +73,7 @@ export function maintenanceHandlers(
   };
 }
 
-/** Streams the database file of an etcd, followed by the checksum that etcd's tools expect. */
+/** Streams an etcd database file, followed by the checksum that etcd's tools expect. */
 async function* backup(service: Service, caller: Caller) {
   const stream = await service.snapshot(caller, { serializable: false }, 'etcd');
   const checksum = createHash('sha256');

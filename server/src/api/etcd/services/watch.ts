@@ -274,7 +274,8 @@ class CallWatches implements WatchSink {
   ended(watchId: number, end: WatchEnd): void {
     if (!this.#forget(watchId)) return;
     if (end.reason === 'compacted') return this.#sendCompacted(watchId, end.compactRevision ?? 0);
-    // etcd's clients open a lost call again, with a new token. Any other end of a watch is final for them.
+    // etcd clients reopen a failed call with a new token, but treat any other end of a watch as
+    // final.
     if (end.needsLogin === true) return this.#answers.end(new TableError('server_stopped'));
     if (end.reason === 'permission_denied') {
       this.#send({ watchId, canceled: true, cancelReason: refusalOf(end.reason) });

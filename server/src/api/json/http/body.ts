@@ -8,9 +8,10 @@ import type { ReceivedBytes } from '../../received-bytes.ts';
 const decoder = new TextDecoder('utf-8', { fatal: true });
 
 /**
- * @param unfinished counts the bytes of incomplete bodies, over all connections.
- * @throws TableError `request_too_large`, immediately if Content-Length exceeds {@link droppedBytesMax};
- * `too_many_requests` if `unfinished` has no room; `unsupported_media_type` for a compressed or multipart body.
+ * @param unfinished counts the bytes of incomplete bodies across all connections.
+ * @throws TableError `request_too_large`, immediately if Content-Length exceeds
+ * {@link droppedBytesMax}; `too_many_requests` if `unfinished` is full; `unsupported_media_type`
+ * for a compressed or multipart body.
  */
 export function readBody(
   request: IncomingMessage,
@@ -49,7 +50,7 @@ export function readBody(
     });
     request.on('close', () => {
       take();
-      // Without effect after the end of the body.
+      // Has no effect once the body is complete.
       reject(new TableError('invalid_request', 'the request body is incomplete'));
     });
   });

@@ -4,7 +4,7 @@ import type { JsonApi } from '../json-api.ts';
 import type { CallContext } from '../methods/method.ts';
 import type { ConnectionWatches } from '../watches.ts';
 
-/** Below the timeout of 60 s that nginx has for responses. */
+/** Below nginx's 60 s response timeout. */
 const waitSecondsDefault = 30;
 const waitSecondsMax = 600;
 /** Waiting requests per member. */
@@ -18,7 +18,7 @@ export interface ChangeWait {
   readonly serializable: boolean;
 }
 
-/** Protocol [W-51]: reads that wait for a change of their keys. */
+/** Protocol [W-51]: long polls, which wait until their keys change. */
 export class ChangeWaits {
   readonly #api: JsonApi;
   readonly #open = new Set<ConnectionWatches>();
@@ -42,7 +42,7 @@ export class ChangeWaits {
     if (wait.changedSince === 0) return;
     if (!wait.serializable) {
       await this.#api.service.confirmLeadership();
-      // The store was restored from a backup, or is another one.
+      // The store was restored from a backup or replaced.
       if (wait.changedSince > this.#api.service.header().revision) return;
     }
     request.setTimeout(0);
@@ -94,7 +94,7 @@ export class ChangeWaits {
       response.on('close', end);
       if (response.destroyed) return end();
       const params = { ...selector, startRevision: changedSince + 1, keysOnly: true, credits: 1 };
-      // Only callers who may read the keys take a place.
+      // Only callers who may read the keys count toward the limit.
       const start = async () => watches.create(params, caller, () => this.#takePlace(watches));
       start().catch((error: unknown) => {
         // Without the history, only the client can tell whether the keys have changed.
@@ -104,7 +104,7 @@ export class ChangeWaits {
   }
 }
 
-/** Removes the parameters of a wait from a query. @throws TableError `invalid_params`. */
+/** Removes the long poll parameters from a query. @throws TableError `invalid_params`. */
 export function takeWait(query: Record<string, unknown>): {
   readonly others: Record<string, unknown>;
   readonly wait: Pick<ChangeWait, 'changedSince' | 'waitSeconds'> | undefined;

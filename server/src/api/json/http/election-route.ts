@@ -50,7 +50,7 @@ export async function readLeader(
   };
 }
 
-/** The number of keys that are read at first. Other keys may be older than those of the candidates. */
+/** How many keys the first read fetches. Unrelated keys may be older than the candidates' keys. */
 const keysAtFirst = 16;
 
 /** Reads the first candidate and its record. The queue may be long, and its values large. */
@@ -64,7 +64,7 @@ async function readFirst(
     const queue = { prefix: candidates, sortTarget: 'create', sortOrder: 'ascend' } as const;
     const keys = [
       { range: { ...queue, keysOnly: true, limit } },
-      // Without the permission for the records, the response must not depend on the candidates.
+      // If the caller may not read the records, the response must not depend on the candidates.
       { range: { prefix: records, keysOnly: true, limit: 1 } },
     ];
     const [found] = (await api.call('kv.txn', { success: keys }, context)).results;

@@ -172,7 +172,7 @@ export class HttpApi {
       ticket === undefined
         ? await this.#callerOf(request)
         : callerOfTicket(this.#service, ticket, params);
-    // The check of a password takes time, in which the client may leave or the member stop.
+    // While the password was being checked, the client may have left or the member shut down.
     if (response.destroyed) return;
     if (this.#stopping) throw new TableError('server_stopped');
     const stream = new WatchStreamResponse(this.#api, request, response);

@@ -198,7 +198,7 @@ function isConditional(headers: IncomingHttpHeaders): boolean {
 }
 
 /**
- * Runs a put or deletion if the key fulfils If-Match and If-None-Match. Returns the result of its method.
+ * Runs a put or delete if the key satisfies If-Match and If-None-Match, and returns its result.
  * @throws TableError (rejects) `precondition_failed`, `invalid_params`.
  */
 async function writeIf(

@@ -42,7 +42,7 @@ export function decodeQuery(text: string): ByteString {
   return decodePercent(text.replaceAll('+', ' '));
 }
 
-/** Returns the parameters that a query may have: all but those that another part of the request has. */
+/** Returns the allowed query parameters: all except those supplied elsewhere in the request. */
 export function queryNames(method: MethodName, ...elsewhere: readonly string[]): readonly string[] {
   // `turn` requires a WebSocket.
   return paramNames(method).filter((name) => name !== 'turn' && !elsewhere.includes(name));

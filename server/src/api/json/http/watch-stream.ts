@@ -18,7 +18,10 @@ import { selectorsOf, type WatchQuery } from './watch-query.ts';
 
 type End = Parameters<WatchOutlet['ended']>[1];
 
-/** Why a client must forget its values: it asked for all, or the changes since its last event are not available. */
+/**
+ * Why a client must discard its values: it requested all of them, or the changes since its last
+ * event are unavailable.
+ */
 type ResetReason = 'initial' | 'compacted' | 'replaced';
 
 /**
@@ -34,7 +37,7 @@ export class WatchStreamResponse {
   #params: WatchCreateParams = {};
   #caller: Caller = anyone;
   #initial = false;
-  /** Follows the revision in event ids. */
+  /** Appended to the revision in event ids. */
   #idSuffix = '';
   #starved = false;
   #onRoom: (() => void) | undefined;
@@ -133,12 +136,12 @@ export class WatchStreamResponse {
   }
 
   /**
-   * Tells the page to read again, and continues from there: sends all selected keys as messages, the first one with
-   * `reset`, then watches from their revision. Until then the last event id stays the same, so that a page whose
-   * connection breaks starts over again.
+   * Resyncs the client: sends all selected keys, with `reset` on the first message, then watches
+   * from their revision. The last event id stays the same until then, so a client that is
+   * disconnected midway starts over.
    */
   async #startOver(reason: ResetReason): Promise<void> {
-    // Once the values of a range are sent, a refusal of the next one could not be the response.
+    // Authorize all ranges first: once values are sent, it is too late for an error response.
     if (!this.#response.headersSent) await this.#watches.authorise(this.#params, this.#caller);
     while (!this.#isOver) {
       try {
@@ -196,7 +199,7 @@ export class WatchStreamResponse {
     ];
   }
 
-  /** Browsers resume by themselves, but only after a response with status 200. */
+  /** Browsers resume automatically, but only after a response with status 200. */
   get #isEventSource(): boolean {
     const { accept = '', 'last-event-id': lastEventId } = this.#request.headers;
     return lastEventId !== undefined || /\btext\/event-stream\b/i.test(accept);
@@ -207,8 +210,8 @@ export class WatchStreamResponse {
   }
 
   /**
-   * Resolves when the earlier values have left the buffer, or the response is over. Each stream has its own copies of
-   * the values, so that thousands of pages that start over at once would need much memory.
+   * Resolves when the buffer has drained or the response has ended. Each stream has its own copy of
+   * the values, so thousands of clients resyncing concurrently would otherwise use a lot of memory.
    */
   async #room(): Promise<void> {
     while (!this.#isOver && this.#response.writableNeedDrain) {

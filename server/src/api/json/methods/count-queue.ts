@@ -17,7 +17,7 @@ interface Share extends QueueCount {
 /** Each new waiter counts the same entries again, and parsing them would take most of the time. */
 const shares = new WeakMap<KeyValue, Share>();
 
-/** Protocol [W-47]: counts the entries of queues at one revision, which is that of the stamp. */
+/** Protocol [W-47]: counts queue entries at a single revision, which is returned in the stamp. */
 export async function countQueue(
   store: CallerStore,
   { turn, createRevision }: CountQueueParams,

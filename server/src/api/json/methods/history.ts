@@ -4,7 +4,7 @@ import { buildWhenRoom } from '../answer.ts';
 import { answerBytes, requestAfter, requestRange, wireEvent, wirePair } from '../keys.ts';
 import type { MethodGroup } from './method.ts';
 
-/** Each chunk of changes takes a walk over all keys of the range, so these chunks are larger than those of a scan. */
+/** Each chunk of changes walks all keys in the range, so these chunks are larger than a scan's. */
 const changesMax = 1_000;
 const changesBytesMax = 1024 * 1024;
 

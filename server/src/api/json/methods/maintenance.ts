@@ -7,7 +7,7 @@ export function maintenanceMethods(service: Service): MethodGroup<'maintenance.'
   return {
     'maintenance.status': () => statusResult(service),
     'maintenance.requestRates': (_params, _store, { caller }) => {
-      // No cluster behind a gateway checks this caller.
+      // At a gateway, this call never reaches the upstream cluster, so check the caller here.
       if (service.authentication.isEnabled && caller.identity === undefined) {
         throw new TableError('user_name_empty');
       }

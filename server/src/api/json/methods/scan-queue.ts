@@ -14,8 +14,8 @@ const queueBytesMax = 1024 * 1024;
 const queueEntriesMax = 10_000;
 
 /**
- * Protocol [W-61]: reads chunks of a prefix, and returns only the entries of its queue. The client would need a call for
- * each chunk of other keys.
+ * Protocol [W-61]: scans a prefix and returns only its queue entries, which saves the client a call
+ * for each chunk of unrelated keys.
  */
 export async function scanQueue(
   store: CallerStore,
@@ -29,7 +29,7 @@ export async function scanQueue(
   const kvs: ScanReply['kvs'][number][] = [];
   const entriesMax = Math.min(request.limit || queueEntriesMax, queueEntriesMax);
   let bytes = 0;
-  // An etcd may leave out the leases with the values.
+  // etcd may omit the leases when it omits the values.
   let next = { ...request, limit: queueEntriesMax, bytesMax: queueBytesMax, keysOnly: false };
   for (;;) {
     const chunk = await store.run('kv.scan', next, options);

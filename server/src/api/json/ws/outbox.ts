@@ -8,7 +8,7 @@ export interface ByteSink {
   write(bytes: Uint8Array, done: () => void): void;
 }
 
-/** Its `then` takes a fraction of the time of `queueMicrotask`. */
+/** Calling `then` on this is much faster than `queueMicrotask`. */
 const resolved = Promise.resolve();
 
 /** Flushes each outbox once, after all promise callbacks that are due. */
@@ -33,7 +33,7 @@ export interface OutboxOptions {
   readonly turn: FlushTurn;
   /** Unsent bytes of all connections of a member. */
   readonly budget: ByteBudget;
-  /** Number of unsent bytes at which the outbox is full; there is room again at half this number. */
+  /** The outbox is full at this many unsent bytes, and writable again at half as many. */
   readonly unsentBytesMax: number;
   readonly onRoom: () => void;
 }
@@ -59,9 +59,10 @@ interface Message {
 }
 
 /**
- * The queue of messages for one WebSocket. Sends the messages of an event-loop turn in one system call. Only one
- * write is in progress at a time, so that {@link writesDone} shows whether the client reads. The `ws` library writes only
- * control frames, which are allowed between fragments.
+ * The message queue for one WebSocket. Sends all messages from one event loop iteration in one
+ * system call. Only one write is in flight at a time, so {@link writesDone} shows whether the
+ * client is reading. The `ws` library writes only control frames, which are allowed between
+ * fragments.
  */
 export class Outbox {
   readonly #options: OutboxOptions;

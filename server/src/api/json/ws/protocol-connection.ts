@@ -86,7 +86,7 @@ export class ProtocolConnection {
     this.#caller = options.caller;
     this.#turns = new ConnectionTurns(options.api.service, (notice) => {
       this.#send(formatNotification('watch.turn', notice));
-      // The lock is unused until this arrives, so it does not wait for the responses of the same turn.
+      // The lock sits idle until this arrives, so don't wait for this iteration's other responses.
       this.#outlet.flush?.();
     });
   }
@@ -362,7 +362,10 @@ export class ProtocolConnection {
     }).then(next);
   };
 
-  /** Checks reserved bytes too, since all responses of an event-loop turn are built before the first is sent. */
+  /**
+   * Also counts reserved bytes, since all responses in an event loop iteration are built before the
+   * first is sent.
+   */
   #mayBuild(): boolean {
     return this.#grantedBytes < limits.unsentBytesMax && this.#outlet.isWritable();
   }
