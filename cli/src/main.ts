@@ -7,7 +7,7 @@ import { withTwoDashes } from './serve/go-flags.ts';
 import {
   describeFailure,
   exitCodes,
-  goesOnWithoutReader,
+  continuesWithoutReader,
   helpCommandOf,
   type Io,
   pathOf,
@@ -51,9 +51,9 @@ async function loadProgram(args: readonly string[], io: Io): Promise<Program> {
     case 'get':
     case 'put':
     case 'del':
-      return programWith({ verbs: (await import('./keys/keys.ts')).keyVerbs }, io, args);
+      return programWith({ verbs: (await import('./keys/keys.ts')).keyCommands }, io, args);
     case 'lock':
-      return programWith({ verbs: (await import('./locks/locks.ts')).lockVerbs }, io, args);
+      return programWith({ verbs: (await import('./locks/locks.ts')).lockCommands }, io, args);
     default:
       return (await import('./program.ts')).buildProgram(io, args);
   }
@@ -73,7 +73,7 @@ function withServeFlags(args: readonly string[], { commands }: Command): string[
 export async function runProcess(): Promise<void> {
   // Exit normally when the reader closes the pipe, as in `lockstep get ... | head -1`.
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-    if (error.code === 'EPIPE' && goesOnWithoutReader()) return;
+    if (error.code === 'EPIPE' && continuesWithoutReader()) return;
     if (error.code === 'EPIPE') process.exit(process.exitCode ?? exitCodes.ok);
     warn(processIo, `the output is incomplete: ${error.message}`);
     process.exit(exitCodes.refused);

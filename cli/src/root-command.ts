@@ -6,7 +6,7 @@ import { helpLayout } from './help/layout.ts';
 import type { LocalAccess } from './reboots/set-up/local-access.ts';
 import { childEnvironment } from './shell/child-environment.ts';
 import {
-  addVerbs,
+  addCommands,
   authOf,
   type Context,
   durationMs,
@@ -15,7 +15,7 @@ import {
   readTlsFiles,
   type TlsFiles,
   UsageError,
-  type Verbs,
+  type CommandDefinitions,
   withExamples,
 } from './shell/index.ts';
 
@@ -40,7 +40,7 @@ export interface Program {
 }
 
 interface Commands {
-  readonly verbs: Verbs;
+  readonly verbs: CommandDefinitions;
   /** Required if the commands include `reboot`. */
   readonly localAccess?: () => LocalAccess | undefined;
 }
@@ -60,7 +60,7 @@ export function programWith(
   const needsAll = args === undefined || args.includes('help') || args.includes('completion');
   const needs = (command: Command): boolean =>
     needsAll || args.includes(command.name()) || args.includes(command.alias());
-  addVerbs(program, verbs, { context, setExitCode, needs });
+  addCommands(program, verbs, { context, setExitCode, needs });
   withExamples(program, firstSteps).addHelpText('after', furtherHelp);
   return { command: program, context, exitCode: () => exitCode };
 }
@@ -150,11 +150,11 @@ function givenEndpoints(
 
 /** Returns false if the command line or the environment has any setting for a connection. */
 function usesLocalAccess(
-  { args: [group, verb = ''] }: Command,
+  { args: [group, command = ''] }: Command,
   options: Partial<GlobalOptions>,
   env: Io['env'],
 ): boolean {
-  if (group !== 'reboot' || ['init', 'join', 'fleetlock', 'end-trial-boots'].includes(verb))
+  if (group !== 'reboot' || ['init', 'join', 'fleetlock', 'end-trial-boots'].includes(command))
     return false;
   const isSet = (name: string): boolean =>
     /^LOCKSTEP_(ENDPOINTS|DISCOVERY_SRV|USER|CACERT|CERT)$/.test(name) && Boolean(env[name]);

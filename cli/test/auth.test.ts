@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { openApis } from '../../test/support/apis.ts';
 import { type CommandOptions, lockstep, type Outcome } from '../../test/support/command.ts';
-import { enforceRights, openSecuredApis } from '../../test/support/secured-apis.ts';
+import { enforcePermissions, openSecuredApis } from '../../test/support/secured-apis.ts';
 import { assertEnds, assertPrints } from './support/outcomes.ts';
 
 type At = (line: string, options?: CommandOptions) => Promise<Outcome>;
@@ -132,7 +132,7 @@ test('no command prints a password', async (t) => {
 
 test('health succeeds for a user without permissions', async (t) => {
   const { apis, store } = await openApis(t);
-  enforceRights(store);
+  enforcePermissions(store);
   const passwordHash = 'hash of eve';
   store.changeRights({ action: 'userAdd', name: 'eve', passwordHash, noPassword: false });
   const env = { LOCKSTEP_ENDPOINTS: apis.address, LOCKSTEP_USER: 'eve:eve' };

@@ -6,12 +6,12 @@ import { FakeMember } from '../../test/support/fake-member.ts';
 import { buildProgram } from '../src/program.ts';
 import { pathOf } from '../src/shell/commands.ts';
 import { processIo } from '../src/shell/io.ts';
-import { membersBadUse } from './support/bad-use-of-members.ts';
-import { type BadUse, rebootBadUse } from './support/bad-use-of-reboot.ts';
-import { rightsBadUse } from './support/bad-use-of-rights.ts';
+import { invalidMemberUsage } from './support/bad-use-of-members.ts';
+import { type InvalidUsage, invalidRebootUsage } from './support/bad-use-of-reboot.ts';
+import { invalidAuthUsage } from './support/bad-use-of-rights.ts';
 
 /** For each command: invalid arguments, and the first line of the error or a pattern for the whole error. */
-const invalidArguments: Readonly<Record<string, readonly BadUse[]>> = {
+const invalidArguments: Readonly<Record<string, readonly InvalidUsage[]>> = {
   serve: [
     ['extra', 'serve takes no arguments'],
     ['--electoin-ms 3', /unknown option '--electoin-ms'\n\(Did you mean --election-ms\?\)/],
@@ -335,8 +335,8 @@ const invalidArguments: Readonly<Record<string, readonly BadUse[]>> = {
     ['a b', 'lock takes at most 1 argument; got 2'],
     ["''", 'the name "" is empty'],
   ],
-  ...rebootBadUse,
-  ...rightsBadUse,
+  ...invalidRebootUsage,
+  ...invalidAuthUsage,
   'reboot serve': [
     ['extra', 'serve takes no arguments'],
     [
@@ -422,7 +422,7 @@ const invalidArguments: Readonly<Record<string, readonly BadUse[]>> = {
     ['--clustr', /unknown option '--clustr'\n\(Did you mean --cluster\?\)/],
   ],
   health: [['extra', 'health takes no arguments']],
-  ...membersBadUse,
+  ...invalidMemberUsage,
   'move-leader': [
     [
       '',
@@ -469,7 +469,7 @@ const invalidArguments: Readonly<Record<string, readonly BadUse[]>> = {
   ],
 };
 
-const unknownCommands: readonly BadUse[] = [
+const unknownCommands: readonly InvalidUsage[] = [
   ['undo', /To undo changes: lockstep revert/],
   ['put a b --ttl 10', /lockstep lease grant SECONDS/],
   ['serve --port 3000', /lockstep serve --listen HOST:PORT/],
@@ -494,7 +494,7 @@ function wordsOf(line: string): string[] {
 async function assertRefuses(
   t: TestContext,
   command: string,
-  rows: readonly BadUse[],
+  rows: readonly InvalidUsage[],
 ): Promise<void> {
   const member = await FakeMember.start();
   t.after(() => member.stop());

@@ -177,9 +177,9 @@ test('health exits with 1 if an endpoint is unhealthy', async (t) => {
 
 test('health and status warn of endpoints that belong to separate clusters', async (t) => {
   const [{ member: one }, { member: two }] = [await start(t), await start(t)];
-  for (const verb of ['health', 'status']) {
+  for (const command of ['health', 'status']) {
     const warning = async () =>
-      (await lockstep([verb, '--endpoints', `${one.address},${two.address}`])).stderr;
+      (await lockstep([command, '--endpoints', `${one.address},${two.address}`])).stderr;
     two.clusterId = one.clusterId;
     assert.equal(await warning(), '');
     two.clusterId = '78';

@@ -98,7 +98,7 @@ test("the bash script completes every command and flag, including those that the
   const missing = commands.flatMap((command, at) => {
     const offered = [...(words[at] ?? []), ...(flags[at] ?? [])];
     const options = command.options.filter(({ hidden }) => !hidden).map(({ long = '' }) => long);
-    return [...command.commands.map((verb) => verb.name()), ...options, '--endpoints']
+    return [...command.commands.map((command) => command.name()), ...options, '--endpoints']
       .filter((word) => !offered.includes(word))
       .map((word) => [...pathOf(command), word].join(' '));
   });

@@ -97,8 +97,8 @@ test('copy and rename refuse a target of --exact that looks like a folder', asyn
   const { member, run } = await start(t);
   member.put('a/b', '1');
   member.put('c/', '');
-  for (const verb of ['copy', 'rename']) {
-    const said = async (...words: string[]) => (await run(verb, ...words, '--dry-run')).stderr;
+  for (const command of ['copy', 'rename']) {
+    const said = async (...words: string[]) => (await run(command, ...words, '--dry-run')).stderr;
     assert.match(await said('a/b', 'd/', '--exact'), /"d\/" is a folder.*use d\/b$/m);
     assert.equal(await said('a/b', 'd/b', '--exact'), '');
     assert.equal(await said('c/', 'd/', '--exact'), '');

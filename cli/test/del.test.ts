@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { lockstep } from '../../test/support/command.ts';
-import { CommandedMember } from '../../test/support/commanded-member.ts';
+import { MemberWithCli } from '../../test/support/commanded-member.ts';
 
 describe('del', () => {
-  const member = new CommandedMember();
+  const member = new MemberWithCli();
   const terminal = { inputIsTerminal: true, columns: 80 };
   const keys = ['app/a', 'db/host', 'web/y'];
 

@@ -8,7 +8,7 @@ import { describe, type TestContext, test } from 'node:test';
 import { Auth, Client } from '@lockstep/client';
 import { startMember } from '../../test/support/clients.ts';
 import { lockstep } from '../../test/support/command.ts';
-import { CommandedMember } from '../../test/support/commanded-member.ts';
+import { MemberWithCli } from '../../test/support/commanded-member.ts';
 import { turn } from '../../test/support/turn.ts';
 import { assertEnds, assertPrints } from './support/outcomes.ts';
 
@@ -339,7 +339,7 @@ test('defaults give the same settings in a flat file and in a directory as in a 
 });
 
 describe('with users', () => {
-  const member = new CommandedMember();
+  const member = new MemberWithCli();
 
   test('an import by a user of one section gives its values one type for all readers', async () => {
     const { at: run, client, env } = member;
@@ -380,7 +380,7 @@ describe('with users', () => {
       lockstep([...words, '--user', `${user}:secret`], { env: member.env, input });
     const read = async (folder: string, format: string) =>
       `${(await as('root', ['export', folder, '--format', format])).stdout}`;
-    const doubt = /cannot read the type metadata in p\/.lockstep-document/;
+    const typesWarning = /cannot read the type metadata in p\/.lockstep-document/;
     const file = (port: number) =>
       `db:\n  pin: "1234"\n  port: ${port}\n  tls: yes\n  v: "1.10"\nname: x\n`;
     const root = new Client({
@@ -400,7 +400,7 @@ describe('with users', () => {
           `${stdout}`.replace('5', '6'),
         );
       };
-      assertEnds(await edit(), 1, doubt);
+      assertEnds(await edit(), 1, typesWarning);
       assert.equal(await read('p', 'yaml'), file(5), format);
       await auth.grantPermission('db', 'read', 'p/.lockstep-document');
       await edit();
@@ -430,9 +430,9 @@ describe('with users', () => {
 
     await start();
     await load('db', 'q/a', { tls: false });
-    const doubt = /cannot read the type metadata in q\/.lockstep-document/;
-    assert.match((await as('db', 'export q/a')).stderr, doubt);
-    assert.match((await as('db', 'copy q/a q/b --yes')).stderr, doubt);
+    const typesWarning = /cannot read the type metadata in q\/.lockstep-document/;
+    assert.match((await as('db', 'export q/a')).stderr, typesWarning);
+    assert.match((await as('db', 'copy q/a q/b --yes')).stderr, typesWarning);
     assert.deepEqual((await read()).b, { tls: 'auto' });
 
     await auth.grantPermission('db', 'read', 'q/.lockstep-document');
@@ -446,7 +446,7 @@ describe('with users', () => {
     ]) {
       const { exitCode, stderr } = await as('db', `${words} --yes`);
       assert.equal(exitCode, 0, stderr);
-      assert.doesNotMatch(stderr, doubt);
+      assert.doesNotMatch(stderr, typesWarning);
     }
     assert.deepEqual(await read(), { a: { tls: true, w: '1.10' }, b: { tls: true, v: '1.10' } });
   });
@@ -598,7 +598,7 @@ test('an env file has a variable that can run code only if the user permits its 
 });
 
 describe('users of one subfolder', () => {
-  const member = new CommandedMember();
+  const member = new MemberWithCli();
   const as = (user, words, input = '') =>
     lockstep([...words.split(' '), `--user=${user}:secret`], { env: member.env, input });
   const change = async (user, words, input = '') => {

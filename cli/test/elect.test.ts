@@ -3,10 +3,10 @@ import { describe, type TestContext, test } from 'node:test';
 import { Election, inspectElection } from '@lockstep/election';
 import { rawCandidate } from '../../recipes/election/test/support/elections.ts';
 import { startLockstep } from '../../test/support/command.ts';
-import { CommandedMember } from '../../test/support/commanded-member.ts';
+import { MemberWithCli } from '../../test/support/commanded-member.ts';
 
 describe('elect and inspect election', () => {
-  const member = new CommandedMember();
+  const member = new MemberWithCli();
   const { at } = member;
   const newName = (): string => member.newName('election');
 

@@ -4,11 +4,11 @@ import { describe, type TestContext, test } from 'node:test';
 import { Auth, Client } from '@lockstep/client';
 import { inspectJob, type JobTask, PeriodicJob } from '@lockstep/election';
 import { lockstep } from '../../test/support/command.ts';
-import { CommandedMember } from '../../test/support/commanded-member.ts';
+import { MemberWithCli } from '../../test/support/commanded-member.ts';
 import { rowsOf } from './support/outcomes.ts';
 
 describe('jobs', () => {
-  const member = new CommandedMember();
+  const member = new MemberWithCli();
 
   async function show(...args: string[]): Promise<string> {
     const { stdout, stderr, exitCode } = await member.at('jobs', ...args);
@@ -96,12 +96,12 @@ describe('jobs', () => {
       name: 'runner',
       wasPaused: false,
     });
-    for (const [verb, fault] of [
+    for (const [command, fault] of [
       ['run', /no job "x"/],
       ['pause', /no job "x"/],
       ['stop', /unknown action "stop": expected run, pause, resume or remove/],
     ] as const) {
-      const { stderr, exitCode } = await member.at('jobs', verb, 'x');
+      const { stderr, exitCode } = await member.at('jobs', command, 'x');
       assert.match(stderr, fault);
       assert.equal(exitCode, 1);
     }

@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { Auth, Client, LiveDocument, op, pause } from '@lockstep/client';
 import { connect, startMember } from '../../test/support/clients.ts';
 import { lockstep, startLockstep } from '../../test/support/command.ts';
-import { CommandedMember } from '../../test/support/commanded-member.ts';
+import { MemberWithCli } from '../../test/support/commanded-member.ts';
 import { warningsOf } from '../../test/support/warnings.ts';
 
 async function start(t) {
@@ -220,7 +220,7 @@ test('files and programs read the same document, also with defaults and after a 
 });
 
 describe('with users', () => {
-  const member = new CommandedMember();
+  const member = new MemberWithCli();
 
   test("keys that do not fit the document are reported, and read permission on the folder is enough", async (t) => {
     const { client } = member;
@@ -241,14 +241,14 @@ describe('with users', () => {
     t.after(() => limited.close());
     const warned = t.mock.method(process, 'emitWarning', () => {});
     const live = await LiveDocument.open(limited, 'c/app');
-    const doubt =
+    const typesWarning =
       /whether c\/app\/a and other values are strings, .* cannot read the type metadata in c\/.lockstep-document/;
-    assert.match(warned.mock.calls[0].arguments[0], doubt);
+    assert.match(warned.mock.calls[0].arguments[0], typesWarning);
     assert.match(
       warned.mock.calls[1].arguments[0],
       /omits c\/app\/a\/b: it conflicts with another key/,
     );
-    assert.match((await member.at('export', 'c/app', '--user', 'app:secret')).stderr, doubt);
+    assert.match((await member.at('export', 'c/app', '--user', 'app:secret')).stderr, typesWarning);
     assert.deepEqual([live.value, live.omitted], [{ a: 1 }, ['c/app/logo', 'c/app/a/b']]);
 
     await member.at('put', 'c/app/late/host', 'h', '--user', 'root:secret');
@@ -268,7 +268,7 @@ describe('with users', () => {
 });
 
 describe('a change of the password', () => {
-  const member = new CommandedMember();
+  const member = new MemberWithCli();
 
   test('makes a document stale until the function returns the new password', async () => {
     const auth = new Auth(member.client);

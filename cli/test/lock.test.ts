@@ -5,12 +5,12 @@ import { join } from 'node:path';
 import { before, describe, type TestContext, test } from 'node:test';
 import { connect } from '../../test/support/clients.ts';
 import { lockstep, type Outcome, startLockstep } from '../../test/support/command.ts';
-import { CommandedMember } from '../../test/support/commanded-member.ts';
+import { MemberWithCli } from '../../test/support/commanded-member.ts';
 import { FakeMember } from '../../test/support/fake-member.ts';
 import { assertEnds, rowsOf } from './support/outcomes.ts';
 
 describe('lock and inspect lock', () => {
-  const member = new CommandedMember();
+  const member = new MemberWithCli();
   const { at } = member;
   const newName = (): string => member.newName('lock');
   before(async () => void (await member.client.leases.grant({ ttl: 600, id: '8' })));

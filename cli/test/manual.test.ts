@@ -109,7 +109,7 @@ test('the help of serve begins with eight flags, and has the others in small gro
 test("the help for each command lists exactly its own subcommands and flags", async () => {
   for (const command of below(program)) {
     const own = [
-      ...command.commands.map((verb) => verb.name()),
+      ...command.commands.map((command) => command.name()),
       ...command.options.filter(({ hidden }) => !hidden).map(({ long }) => long),
     ];
     const rows = sectionsOf(await help(...pathOf(command)))

@@ -8,9 +8,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { createServer } from 'node:tls';
-import { certify, createAuthority, type Issued } from '../src/certificates/certificate.ts';
+import { certify, createAuthority, type IssuedCertificate } from '../src/certificates/certificate.ts';
 import { planCertificate } from '../src/cluster/set-up/offered-certificate.ts';
-import { checkReaches } from '../src/cluster/set-up/peer-check.ts';
+import { checkOutbound } from '../src/cluster/set-up/peer-check.ts';
 import { parseMemberAddress } from '../src/set-up/member-address.ts';
 import {
   extendedCertificate,
@@ -23,7 +23,7 @@ import { pathsBelow } from '../src/set-up/paths.ts';
 const validTo = new Date(Date.now() + 3_600_000);
 const ca = createAuthority('members', validTo);
 
-function certificateFor(host: string, ...names: string[]): Issued {
+function certificateFor(host: string, ...names: string[]): IssuedCertificate {
   return memberCertificate(ca, parseMemberAddress(host, 'the address'), names);
 }
 
@@ -54,12 +54,12 @@ test('a name can be added to a certificate that the operator signed for an RSA k
 });
 
 test("localhost in a certificate does not let it pass for another peer's address", async (t) => {
-  const reach = async (certificate: Issued) => {
+  const reach = async (certificate: IssuedCertificate) => {
     const server = createServer(certificate).listen(0, '127.0.0.2');
     t.after(() => server.close());
     await once(server, 'listening');
     const { port } = server.address() as AddressInfo;
-    await checkReaches(`127.0.0.2:${port}`, { ...certificateFor('127.0.0.4'), ca: ca.cert });
+    await checkOutbound(`127.0.0.2:${port}`, { ...certificateFor('127.0.0.4'), ca: ca.cert });
   };
   await reach(certificateFor('127.0.0.2'));
   await assert.rejects(reach(certificateFor('127.0.0.3')), /does not match certificate/);

@@ -8,10 +8,10 @@ import { PeriodicJob, pauseJob, runJobNow } from '@lockstep/election';
 import { Semaphore } from '@lockstep/locks';
 import { Operator } from '@lockstep/reboot-coordinator';
 import { lockstep } from '../../test/support/command.ts';
-import { CommandedMember } from '../../test/support/commanded-member.ts';
+import { MemberWithCli } from '../../test/support/commanded-member.ts';
 
 describe('the records of jobs, semaphores and reboots between settings', () => {
-  const member = new CommandedMember();
+  const member = new MemberWithCli();
 
   /** Lets real programs write their records into the folder, and ends them. */
   async function work(folder: string, limit: number): Promise<void> {

@@ -3,11 +3,11 @@ import { describe, type TestContext, test } from 'node:test';
 import { Session } from '@lockstep/client';
 import { inspectRwLock, inspectSemaphore, RwLock, Semaphore } from '@lockstep/locks';
 import { lockstep, type Outcome, type Running, startLockstep } from '../../test/support/command.ts';
-import { CommandedMember } from '../../test/support/commanded-member.ts';
+import { MemberWithCli } from '../../test/support/commanded-member.ts';
 import { assertEnds, rowsOf } from './support/outcomes.ts';
 
 describe('semaphore, inspect semaphore and inspect rwlock', () => {
-  const member = new CommandedMember();
+  const member = new MemberWithCli();
   const { at } = member;
   const newName = (): string => member.newName('sem');
 

@@ -3,10 +3,10 @@ import { EventEmitter, once } from 'node:events';
 import { describe, test } from 'node:test';
 import { PeriodicJob } from '@lockstep/election';
 import { Mutex, Semaphore } from '@lockstep/locks';
-import { CommandedMember } from '../../test/support/commanded-member.ts';
+import { MemberWithCli } from '../../test/support/commanded-member.ts';
 
 describe('unlock', () => {
-  const member = new CommandedMember();
+  const member = new MemberWithCli();
 
   test('shows the holder with its process, and takes the lock only when it is confirmed', async () => {
     const mutex = new Mutex(member.client, 'a');

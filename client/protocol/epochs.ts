@@ -9,13 +9,13 @@ export class SeenEpochs {
   #known: readonly Epoch[] = [];
 
   /** Returns false if another leader has written, or will write, a revision that was seen. */
-  continueWith(told: readonly Epoch[]): boolean {
+  continueWith(reported: readonly Epoch[]): boolean {
     const known = this.#known;
-    const shared = told.findLastIndex(({ term }) => known.some((one) => one.term === term));
-    const next = told[shared + 1];
+    const shared = reported.findLastIndex(({ term }) => known.some((one) => one.term === term));
+    const next = reported[shared + 1];
     // The member may be behind.
     if (next === undefined) return true;
-    this.#known = told;
+    this.#known = reported;
     if (known.length === 0 || (shared >= 0 && next.revision > this.revision)) return true;
     this.revision = 0;
     return false;

@@ -14,7 +14,7 @@ import {
 import { type OpenApis, openApis } from '../../test/support/apis.ts';
 import { connect, failedAttempt, startMember } from '../../test/support/clients.ts';
 import { lockstep } from '../../test/support/command.ts';
-import { enforceRights, openSecuredApis } from '../../test/support/secured-apis.ts';
+import { enforcePermissions, openSecuredApis } from '../../test/support/secured-apis.ts';
 
 function clientOf(t: TestContext, { apis }: OpenApis, options: ClientOptions): Client {
   const { address: endpoints } = apis;
@@ -52,7 +52,7 @@ test('a function for tls is called for each connection, and renews the certifica
 
 test('a function for auth returns the new password on the same connection and on the next', async (t) => {
   const open = await openApis(t);
-  enforceRights(open.store);
+  enforcePermissions(open.store);
   let password = 'root';
   const client = clientOf(t, open, { auth: () => ({ name: 'root', password }) });
   await client.put('a', '1');
@@ -64,7 +64,7 @@ test('a function for auth returns the new password on the same connection and on
 
 test('a function for auth replaces a token that is no longer valid', async (t) => {
   const open = await openApis(t);
-  enforceRights(open.store);
+  enforcePermissions(open.store);
   const root = { name: 'root', password: 'root' };
   let token = await tokenOf(open, root);
   const client = clientOf(t, open, { auth: async () => ({ token }) });

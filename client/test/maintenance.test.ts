@@ -3,7 +3,7 @@ import { type TestContext, test } from 'node:test';
 import { Client, type ClientOptions, type Dial, Maintenance } from '@lockstep/client';
 import { openApis } from '../../test/support/apis.ts';
 import { connect, startPair } from '../../test/support/clients.ts';
-import { enforceRights, openSecuredApis } from '../../test/support/secured-apis.ts';
+import { enforcePermissions, openSecuredApis } from '../../test/support/secured-apis.ts';
 import { httpGet as getOnNode } from '../src/transport/http-get-node.ts';
 import { httpGet as getInBrowser } from '../src/transport/transport-browser.ts';
 import { dialNode } from '../src/transport/transport-node.ts';
@@ -22,7 +22,7 @@ async function snapshotText(t: TestContext, options: ClientOptions): Promise<str
 test("a snapshot request is authenticated with the client's password or token", async (t) => {
   const open = await openApis(t);
   open.store.snapshots.parts = parts;
-  enforceRights(open.store);
+  enforcePermissions(open.store);
   const endpoints = open.apis.address;
   const root = { name: 'root', password: 'root' };
   assert.equal(await snapshotText(t, { endpoints, auth: root }), 'onetwo');
@@ -49,7 +49,7 @@ test("a snapshot is transferred over TLS with the client's CA and certificate", 
 
 test('httpGet() cancels a snapshot when the loop is left, in browsers and in Node', async (t) => {
   const open = await openApis(t);
-  enforceRights(open.store);
+  enforcePermissions(open.store);
   const { signal } = new AbortController();
   const megabyte = new Uint8Array(1024 * 1024);
   for (const httpGet of [getInBrowser, getOnNode]) {

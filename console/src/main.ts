@@ -27,7 +27,7 @@ drawWith(() => {
   if (!console_.isEditing) console_.schemaCheck.stop();
   document.title = titleOf(console_);
   document.body.classList.toggle('stale', console_.lostAt !== undefined);
-  prepareToMove();
+  preloadForFailover();
 });
 
 const credentials = takeOver();
@@ -59,7 +59,7 @@ let isPrepared = false;
  * A page that can fail over preloads its remaining modules after the first render, because only its
  * original member serves them.
  */
-function prepareToMove(): void {
+function preloadForFailover(): void {
   if (isPrepared || isBelowPath || console_.cluster.members.length < 2) return;
   isPrepared = true;
   setTimeout(() => {

@@ -26,20 +26,20 @@ import { handOver } from './member/membership/hand-over.ts';
 import { MemberStore } from './member/store.ts';
 import { MemberService } from './service/member-service.ts';
 import { SchemaThread } from './service/schemas/schema-thread.ts';
-import { openTls, refusals } from './start/certificates.ts';
+import { openTls, refusalLogger } from './start/certificates.ts';
 import { openCredentials, refuseEtcdDirectory } from './start/check.ts';
 import { type Closers, closeAll, openClientPort, serveClients } from './start/clients.ts';
 import type { DataHost } from './start/data.ts';
 import { enableAuth } from './start/enable-auth.ts';
-import { type Log, type Logger, logOver, openLog, openServeLog } from './start/log.ts';
+import { type Log, type Logger, wrapLogger, openLog, openServeLog } from './start/log.ts';
 import { hasPeers, type ManagedHost } from './start/managed-host.ts';
 import { memberOptions, requestLimitsOf } from './start/member-options.ts';
 import { heapBytesMax } from './start/memory.ts';
-import { listenForPeers, settlePeerPort } from './start/peer-port.ts';
+import { listenForPeers, restrictPeerPort } from './start/peer-port.ts';
 import {
   addressesKnownTo,
   openOwnData,
-  prepareSuccessor,
+  prepareReplacement,
   SuccessorError,
 } from './start/succession.ts';
 import { version } from './version.ts';
@@ -102,7 +102,7 @@ export async function startMember(options: StartOptions = {}): Promise<RunningMe
       `log must be a logger with info, warn and error methods, or one of ${levels}`,
     ]);
   }
-  const target = typeof log === 'string' ? openLog(config) : logOver(log, config.name);
+  const target = typeof log === 'string' ? openLog(config) : wrapLogger(log, config.name);
   for (const warning of config.warnings) target.process('configured', warning);
   return runMember(config, target);
 }
@@ -156,7 +156,7 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
   const clock = new SystemClock();
   const tls = await openTls(config, log);
   closers.push(async () => tls.close());
-  const refused = refusals(log);
+  const refused = refusalLogger(log);
   const network = new TcpPeerNetwork({ tls: tls.peer, refused });
   closers.push(() => network.close());
   const boundFirst = await listenForPeers(network, config);
@@ -172,7 +172,7 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
     whyNoBootstrap: managed?.whyNoBootstrap,
   };
   const { recovered, peerAddress: advertised } = await openOwnData(config, data);
-  const { address: peerAddress, whyNoPeers } = await settlePeerPort(
+  const { address: peerAddress, whyNoPeers } = await restrictPeerPort(
     config,
     { network, log },
     { address: boundFirst, recovered },
@@ -180,7 +180,7 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
   // Open the port before the member starts, because the member announces its client address.
   const port = await openClientPort(config, tls, refused, closers);
   const clientAddress = withPort(config.advertise, port.address);
-  const progress = new MemberProgress(log, closers);
+  const progress = new MemberLifecycle(log, closers);
   const individual = {
     clientAddress,
     peerAddress: advertised,
@@ -199,7 +199,7 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
   const closeMember = (): Promise<void> => new Promise((resolve) => running.close(resolve));
   progress.beforeClosing = async (error) => {
     await closeMember();
-    return prepareSuccessor(error, config, data, addressesKnownTo(running));
+    return prepareReplacement(error, config, data, addressesKnownTo(running));
   };
   closers.push(closeMember);
   const schemaJudge = new SchemaThread();
@@ -243,7 +243,7 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
 }
 
 /** Tracks a member from startup until it fails or shuts down. */
-class MemberProgress implements MemberEvents {
+class MemberLifecycle implements MemberEvents {
   /** Resolves with the reason when the member has failed and everything is closed. */
   readonly failure: Promise<Error>;
   /** Called after a failure, before the network and the data directory are closed. Returns whether a successor can start. */

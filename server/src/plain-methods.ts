@@ -91,7 +91,7 @@ type WithEtcd<Etcd> = {
 export type PlainInEtcd = WithEtcd<object>;
 export type PlainEtcdName = Rows[PlainInEtcd]['etcd']['method'];
 /** The methods that need a handwritten mapping to etcd calls. */
-export type ByHandInEtcd = Exclude<StoreMethod, PlainMethod> | WithEtcd<'by hand'>;
+export type CustomInEtcd = Exclude<StoreMethod, PlainMethod> | WithEtcd<'by hand'>;
 
 /** A row without the types of its fields, which {@link Row} has checked. */
 export interface PlainRow {
@@ -115,7 +115,7 @@ export const plainMethods: readonly PlainRow[] = Object.entries(rows).map(([name
   ...row,
 }));
 
-type Row<Name extends StoreMethod> = Part<'defaults', Pick<RequestOf<Name>, Defaulted<Name>>> &
+type Row<Name extends StoreMethod> = Part<'defaults', Pick<RequestOf<Name>, DefaultedFields<Name>>> &
   Part<'result', { readonly [Field in keyof Result<Name>]-?: true }> & {
     readonly etcd?: EtcdCallOf<Name, keyof EtcdMethods> | 'by hand';
   };
@@ -130,7 +130,7 @@ type Params<Name extends StoreMethod> =
 type Result<Name extends StoreMethod> = Omit<ResultOf<Name>, 'header'>;
 
 /** The fields that the store needs, and that a client may leave out. */
-type Defaulted<Name extends StoreMethod> = {
+type DefaultedFields<Name extends StoreMethod> = {
   [Field in keyof RequestOf<Name> & keyof Params<Name>]: undefined extends RequestOf<Name>[Field]
     ? never
     : undefined extends Params<Name>[Field]
@@ -143,7 +143,7 @@ type IsPlain<Name extends StoreMethod> = [
   keyof Params<Name>,
   { [Field in keyof Params<Name> & string]: Params<Name>[Field] } & Pick<
     RequestOf<Name>,
-    Defaulted<Name>
+    DefaultedFields<Name>
   >,
   keyof Result<Name>,
   ReplyOf<Name>,

@@ -8,7 +8,7 @@
 export type Done = (error?: Error) => void;
 
 /** Called once, with the created file or an error. */
-export type Created = (error: Error | undefined, file?: DiskFile) => void;
+export type CreateCallback = (error: Error | undefined, file?: DiskFile) => void;
 
 /** A member's data directory, as a flat list of files. */
 export interface Disk {
@@ -36,7 +36,7 @@ export interface Disk {
   // a large file. A running member therefore uses the following methods.
 
   /** Like {@link open} with `create`. */
-  create(name: string, done: Created): void;
+  create(name: string, done: CreateCallback): void;
   /** Equivalent to {@link rename} followed by {@link syncDirectory}. */
   publish(from: string, to: string, done: Done): void;
   /** Equivalent to calling {@link remove} for each name in order, followed by {@link syncDirectory}. */

@@ -36,14 +36,14 @@ import type {
   WatchRequest,
   WatchSink,
 } from './core/model.ts';
-import type { Place, Standing } from './core/standing.ts';
+import type { Place, QueuePosition } from './core/standing.ts';
 import type { RequestTotals, StoreReadings } from './metrics/readings.ts';
 
 export type {
   AuthChange,
   AuthInfo,
   AuthPermission,
-  AuthRights,
+  AuthPermissions,
   AuthRole,
   AuthUser,
   AuthView,
@@ -73,7 +73,7 @@ export type {
   WatchRequest,
   WatchSink,
 } from './core/model.ts';
-export { isReadOnly, keepsStored } from './core/model.ts';
+export { isReadOnly, requiresExistingKey } from './core/model.ts';
 
 /** Reads a range in chunks, in key order. */
 export interface ScanRequest extends KeyRange {
@@ -443,7 +443,7 @@ export interface Store {
   snapshot(options: BackupOptions, format?: 'etcd'): Promise<SnapshotStream>;
   openWatchStream(sink: WatchSink): WatchStream;
   /** Finds an entry's queue position in this member's applied state. */
-  standing(place: Place): Promise<Stamped<Standing>>;
+  standing(place: Place): Promise<Stamped<QueuePosition>>;
   /** Resolves when the member has applied `revision`. */
   waitForRevision(revision: number): Promise<void>;
   /** Resolves after a linearizable read without keys, which proves that a quorum is available. */

@@ -5,7 +5,7 @@ import type { SimTime } from './sim-time.ts';
  * One direction of a connection. Items arrive in order after a delay. While the direction is blocked, items
  * wait, because TCP would retransmit them.
  */
-export class Lane<Item> {
+export class OneWayChannel<Item> {
   readonly #time: SimTime;
   readonly #delayMs: number;
   readonly #deliver: (item: Item) => void;
@@ -80,8 +80,8 @@ export const goingAway = 1001;
 export class ClientConnection implements Transport {
   readonly #time: SimTime;
   readonly #options: ConnectionOptions;
-  readonly #toClient: Lane<ToClient>;
-  readonly #toMember: Lane<ToMember>;
+  readonly #toClient: OneWayChannel<ToClient>;
+  readonly #toMember: OneWayChannel<ToMember>;
   #memberEnd: MemberEnd | undefined;
   #hasEnded = false;
   /** True once the client has closed the connection or was notified of its close, and receives nothing more. */
@@ -91,8 +91,8 @@ export class ClientConnection implements Transport {
     const { delayMs, isBlocked } = options;
     this.#time = time;
     this.#options = options;
-    this.#toClient = new Lane(time, { delayMs, isBlocked, deliver: (item) => this.#receive(item) });
-    this.#toMember = new Lane(time, {
+    this.#toClient = new OneWayChannel(time, { delayMs, isBlocked, deliver: (item) => this.#receive(item) });
+    this.#toMember = new OneWayChannel(time, {
       delayMs,
       isBlocked,
       deliver: (item) => this.#memberEnd?.receive(item),

@@ -63,7 +63,7 @@ const delayMsMax = 60_000;
 const smallFiles = { walSegmentBytes: 256 * 1024, snapshotBytesMin: 1024 * 1024 };
 
 /** Validates the options and adds the defaults. @throws ConfigError with all problems. */
-export function checked(given: TestClusterOptions): CheckedOptions {
+export function checkOptions(given: TestClusterOptions): CheckedOptions {
   const options: CheckedOptions = {
     members: given.members ?? 3,
     seed: given.seed ?? 1,

@@ -4,16 +4,16 @@ import type { SimTime } from './sim-time.ts';
 const { setImmediate } = globalThis;
 
 /** Limit of events inside members that run before control returns to the event loop. */
-const innerEventsMax = 200;
+const internalEventsMax = 200;
 /** If more events happen at one moment of virtual time, the code under test is in an endless loop. */
-const eventsAtOnceMax = 100_000;
+const eventsPerInstantMax = 100_000;
 
 /**
  * Runs virtual-time events on the real event loop. Events that are already due run automatically;
  * time passes only in {@link advance}. Microtasks are flushed after each event, so the order of
  * events is the same on every machine.
  */
-export class Pump {
+export class EventPump {
   readonly #time: SimTime;
   /** Returns true while promises depend on events inside the members. */
   readonly #isBusy: () => boolean;
@@ -72,8 +72,8 @@ export class Pump {
   async #moveTo(until: number, isReached: () => boolean): Promise<boolean> {
     const time = this.#time;
     let inARow = 0;
-    let atOnce = 0;
-    await settled();
+    let sameInstant = 0;
+    await flushMicrotasks();
     while (!isReached()) {
       if (this.#closed) throw new Error('cannot advance time because the cluster is closed');
       const { nextAt } = time;
@@ -81,13 +81,13 @@ export class Pump {
         time.moveTo(until);
         return false;
       }
-      atOnce = nextAt > time.now ? 0 : atOnce + 1;
-      if (atOnce > eventsAtOnceMax) throw new Error(loopError(time.now));
+      sameInstant = nextAt > time.now ? 0 : sameInstant + 1;
+      if (sameInstant > eventsPerInstantMax) throw new Error(loopError(time.now));
       time.step();
       inARow++;
-      if (time.wasInner && inARow < innerEventsMax && !this.#isBusy()) continue;
+      if (time.wasInner && inARow < internalEventsMax && !this.#isBusy()) continue;
       inARow = 0;
-      await settled();
+      await flushMicrotasks();
     }
     return true;
   }
@@ -95,7 +95,7 @@ export class Pump {
   #arm(): void {
     if (this.#armed || this.#isMoving || this.#closed || !this.#isDue) return;
     this.#armed = true;
-    setImmediate(this.#turn);
+    setImmediate(this.#iterate);
   }
 
   get #isDue(): boolean {
@@ -103,7 +103,7 @@ export class Pump {
     return nextAt !== undefined && nextAt <= now;
   }
 
-  readonly #turn = (): void => {
+  readonly #iterate = (): void => {
     this.#armed = false;
     if (this.#isMoving || this.#closed || !this.#isDue) return;
     try {
@@ -116,13 +116,13 @@ export class Pump {
 
 function loopError(now: number): string {
   return (
-    `virtual time is stuck at ${now} ms: more than ${eventsAtOnceMax} events ran ` +
+    `virtual time is stuck at ${now} ms: more than ${eventsPerInstantMax} events ran ` +
     'at that instant, so something is looping without waiting. Calls take no ' +
     'virtual time, so make the loop wait on cluster.clock, or set networkDelayMs'
   );
 }
 
 /** Resolves after all pending microtasks, when no more promises can settle. */
-function settled(): Promise<void> {
+function flushMicrotasks(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }

@@ -12,7 +12,7 @@ export interface Reply {
 export type ReplyFilter = (reply: Reply) => boolean;
 
 /** Matches each reply on a connection to its request. */
-export class Replies {
+export class ReplyMatcher {
   readonly #member: string;
   readonly #requests = new Map<string, { readonly method: MethodName; readonly params: unknown }>();
 
@@ -33,7 +33,7 @@ export class Replies {
 
   /** Returns the reply in a frame of the member; undefined if the frame contains none. */
   replyIn(text: string): Reply | undefined {
-    const match = answer.exec(text);
+    const match = replyPattern.exec(text);
     if (match === null) return undefined;
     const [, id = '', outcome] = match;
     const call = this.#requests.get(id);
@@ -42,7 +42,7 @@ export class Replies {
   }
 }
 
-const answer = /^\{"jsonrpc":"2\.0","id":("(?:[^"\\]|\\.)*"|-?[\d.eE+-]+),"(result|error)"/;
+const replyPattern = /^\{"jsonrpc":"2\.0","id":("(?:[^"\\]|\\.)*"|-?[\d.eE+-]+),"(result|error)"/;
 
 function callsIn(text: string): readonly unknown[] {
   try {

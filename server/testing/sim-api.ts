@@ -10,7 +10,7 @@ import {
   type ToClient,
   type ToMember,
 } from './client-connection.ts';
-import { Replies, type ReplyFilter } from './replies.ts';
+import { ReplyMatcher, type ReplyFilter } from './replies.ts';
 import type { SimClock } from './sim-time.ts';
 
 const policyViolation = 1008;
@@ -90,7 +90,7 @@ class SimSocket implements MemberEnd {
   readonly #options: SimApiOptions;
   readonly #connection: ClientConnection;
   readonly #protocol: ProtocolConnection;
-  readonly #replies: Replies;
+  readonly #replies: ReplyMatcher;
   readonly #gone: () => void;
   /** Frames that arrived while reading was paused. */
   readonly #unread: string[] = [];
@@ -107,7 +107,7 @@ class SimSocket implements MemberEnd {
     this.#options = options;
     this.#connection = connection;
     this.#gone = gone;
-    this.#replies = new Replies(options.member);
+    this.#replies = new ReplyMatcher(options.member);
     this.#protocol = new ProtocolConnection({
       api: options.api,
       caller: anyone,

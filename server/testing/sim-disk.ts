@@ -1,5 +1,5 @@
 import { Random } from '../src/core/base/random.ts';
-import type { Created, Disk, DiskFile, Done } from '../src/ports.ts';
+import type { CreateCallback, Disk, DiskFile, Done } from '../src/ports.ts';
 
 export interface SimDiskOptions {
   readonly seed: number;
@@ -14,7 +14,7 @@ export interface SimDiskOptions {
 
 const sectorBytes = 512;
 const pageBytes = 4096;
-const none = new Uint8Array(0);
+const noBytes = new Uint8Array(0);
 
 /** The content of a file as programs read it, and the content that survives any crash. */
 interface Inode {
@@ -32,7 +32,7 @@ interface PendingWrite {
 }
 
 /** Consecutive changed sectors at the start of a sync. */
-interface Run {
+interface SectorRun {
   readonly from: number;
   readonly bytes: Uint8Array;
 }
@@ -85,7 +85,7 @@ export class SimDisk implements Disk {
     const found = this.#names.get(name);
     if (mode === 'create') {
       if (found !== undefined) throw diskError('EEXIST', `${name} already exists`);
-      const inode: Inode = { current: none, durable: none, dirty: new Map(), inFlight: new Set() };
+      const inode: Inode = { current: noBytes, durable: noBytes, dirty: new Map(), inFlight: new Set() };
       this.#change((names) => names.set(name, inode));
       return this.#handle(name, inode, true);
     }
@@ -118,7 +118,7 @@ export class SimDisk implements Disk {
     });
   }
 
-  create(name: string, done: Created): void {
+  create(name: string, done: CreateCallback): void {
     let file: DiskFile | undefined;
     const error = errorOf(() => {
       file = this.open(name, 'create');
@@ -421,8 +421,8 @@ function markDirty(inode: Inode, from: number, to: number): void {
   }
 }
 
-function dirtyRuns(inode: Inode): Run[] {
-  const runs: Run[] = [];
+function dirtyRuns(inode: Inode): SectorRun[] {
+  const runs: SectorRun[] = [];
   const sectors = [...inode.dirty.keys()].sort((one, other) => one - other);
   for (let at = 0; at < sectors.length; ) {
     const first = sectors[at] ?? 0;

@@ -10,7 +10,7 @@ import { MemberService } from '../src/service/member-service.ts';
 import type { Service } from '../src/service/service.ts';
 import {
   bootstrapOptions,
-  findPlace,
+  findMemberIds,
   memberOptions,
   requestLimitsOf,
 } from '../src/start/member-options.ts';
@@ -36,14 +36,14 @@ export interface SimWorld {
   readonly loses: ReplyFilter;
   readonly trace: (line: string) => void;
   /** Wraps a member's service. Clients then talk to the wrapper. */
-  readonly front?: Front | undefined;
+  readonly front?: ServiceWrapper | undefined;
   /** Called with each unexpected error in a member. */
   readonly internalError: (member: string, thrown: unknown) => void;
 }
 
-export type Front = (service: Service, options: FrontOptions) => Service;
+export type ServiceWrapper = (service: Service, options: WrapperOptions) => Service;
 
-export interface FrontOptions {
+export interface WrapperOptions {
   readonly clock: SimClock;
   readonly wallMs: () => number;
   readonly onInternalError: (thrown: unknown) => void;
@@ -148,7 +148,7 @@ export class SimMember {
     };
     const network = this.#world.peers.host(this.peerAddress, clock);
     const { disk } = this;
-    findPlace(this.#config, { disk, clock, network }, this.peerAddress, (problem, place) => {
+    findMemberIds(this.#config, { disk, clock, network }, this.peerAddress, (problem, place) => {
       if (epoch !== this.#epoch) return;
       if (problem !== undefined) return fail(problem);
       const options = bootstrapOptions(this.#config, directoryId, wal, place);

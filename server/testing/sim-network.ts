@@ -15,7 +15,7 @@ export interface NetworkFaults {
   reorder: boolean;
 }
 
-export const calmNetwork: NetworkFaults = {
+export const reliableNetwork: NetworkFaults = {
   lossOneIn: 0,
   breakOneIn: 0,
   duplicateOneIn: 0,
@@ -57,7 +57,7 @@ export class SimNetwork {
   readonly #firewalled = new Set<string>();
   /** Delayed frames by direction, as "from>to". */
   readonly #clogged = new Map<string, (() => void)[]>();
-  #faults: NetworkFaults = { ...calmNetwork };
+  #faults: NetworkFaults = { ...reliableNetwork };
   /** The last time at which faults changed. */
   calmSince = 0;
   delivered = 0;

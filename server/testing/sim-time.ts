@@ -1,7 +1,7 @@
 import { assert } from '../src/core/base/assert.ts';
 import type { Cancel, Clock } from '../src/ports.ts';
 
-interface Scheduled {
+interface ScheduledEvent {
   readonly at: number;
   /** Events at the same time run in the order in which they were scheduled. */
   readonly order: number;
@@ -19,7 +19,7 @@ export const wallStartMs = Date.UTC(2030, 0, 1);
 export class SimTime {
   #now = 0;
   #order = 0;
-  readonly #heap: Scheduled[] = [];
+  readonly #heap: ScheduledEvent[] = [];
   /** Called for each event that is due immediately. */
   onDue: (() => void) | undefined;
   /** True if the latest event was scheduled with {@link afterInside}. */
@@ -73,19 +73,19 @@ export class SimTime {
     this.#now = now;
   }
 
-  #push(item: Scheduled): void {
+  #push(item: ScheduledEvent): void {
     const heap = this.#heap;
     heap.push(item);
     let at = heap.length - 1;
     while (at > 0) {
       const parent = (at - 1) >> 1;
-      if (!isBefore(heap[at] as Scheduled, heap[parent] as Scheduled)) break;
+      if (!isBefore(heap[at] as ScheduledEvent, heap[parent] as ScheduledEvent)) break;
       swap(heap, at, parent);
       at = parent;
     }
   }
 
-  #pop(): Scheduled | undefined {
+  #pop(): ScheduledEvent | undefined {
     const heap = this.#heap;
     const first = heap[0];
     const last = heap.pop();
@@ -97,7 +97,7 @@ export class SimTime {
       let least = at;
       for (const child of [left, left + 1]) {
         const item = heap[child];
-        if (item !== undefined && isBefore(item, heap[least] as Scheduled)) least = child;
+        if (item !== undefined && isBefore(item, heap[least] as ScheduledEvent)) least = child;
       }
       if (least === at) return first;
       swap(heap, at, least);
@@ -106,13 +106,13 @@ export class SimTime {
   }
 }
 
-function isBefore(left: Scheduled, right: Scheduled): boolean {
+function isBefore(left: ScheduledEvent, right: ScheduledEvent): boolean {
   return left.at < right.at || (left.at === right.at && left.order < right.order);
 }
 
-function swap(heap: Scheduled[], left: number, right: number): void {
-  const item = heap[left] as Scheduled;
-  heap[left] = heap[right] as Scheduled;
+function swap(heap: ScheduledEvent[], left: number, right: number): void {
+  const item = heap[left] as ScheduledEvent;
+  heap[left] = heap[right] as ScheduledEvent;
   heap[right] = item;
 }
 
@@ -120,7 +120,7 @@ function swap(heap: Scheduled[], left: number, right: number): void {
 export class SimClock implements Clock {
   readonly #time: SimTime;
   readonly #rate: number;
-  readonly #turnMs: number;
+  readonly #iterationMs: number;
   readonly #wallErrorMs: number;
   #alive = true;
   #paused: (() => void)[] | undefined;
@@ -130,10 +130,10 @@ export class SimClock implements Clock {
    * @param iterationMs duration of one iteration of the member's event loop.
    * @param wallErrorMs skew of its wall clock.
    */
-  constructor(time: SimTime, rate = 1, turnMs = 0, wallErrorMs = 0) {
+  constructor(time: SimTime, rate = 1, iterationMs = 0, wallErrorMs = 0) {
     this.#time = time;
     this.#rate = rate;
-    this.#turnMs = turnMs;
+    this.#iterationMs = iterationMs;
     this.#wallErrorMs = wallErrorMs;
   }
 
@@ -162,7 +162,7 @@ export class SimClock implements Clock {
   }
 
   defer(run: () => void): void {
-    this.#time.afterInside(this.#turnMs, () => this.run(run));
+    this.#time.afterInside(this.#iterationMs, () => this.run(run));
   }
 
   /**

@@ -5,7 +5,7 @@ import { ClientNetwork, type CutKind } from './client-network.ts';
 import { ClusterClock } from './cluster-clock.ts';
 import {
   type CheckedOptions,
-  checked,
+  checkOptions,
   clientAddressOf,
   configOf,
   joinerConfigOf,
@@ -13,9 +13,9 @@ import {
   peerAddressOf,
   type TestClusterOptions,
 } from './cluster-options.ts';
-import { Pump } from './pump.ts';
+import { EventPump } from './pump.ts';
 import type { Reply, ReplyFilter } from './replies.ts';
-import { type Front, SimMember, type SimWorld } from './sim-member.ts';
+import { type ServiceWrapper, SimMember, type SimWorld } from './sim-member.ts';
 import { SimNetwork } from './sim-network.ts';
 import { SimTime } from './sim-time.ts';
 import { skippedMs } from './skipped-time.ts';
@@ -41,7 +41,7 @@ const untilMsMax = 60_000;
  * @throws ConfigError if an option is invalid.
  */
 export async function createTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
-  const cluster = new TestCluster(checked(options));
+  const cluster = new TestCluster(checkOptions(options));
   await cluster.start();
   return cluster;
 }
@@ -53,7 +53,7 @@ export class TestCluster implements AsyncDisposable {
   readonly clock: Clock & { wall(): number };
   readonly #options: CheckedOptions;
   readonly #time = new SimTime();
-  readonly #pump: Pump;
+  readonly #pump: EventPump;
   readonly #random: Random;
   readonly #peers: SimNetwork;
   readonly #network: ClientNetwork;
@@ -66,10 +66,10 @@ export class TestCluster implements AsyncDisposable {
   #isClosed = false;
 
   /** @internal */
-  constructor(options: CheckedOptions, front?: Front) {
+  constructor(options: CheckedOptions, front?: ServiceWrapper) {
     this.#options = options;
     this.#wallOffsetMs = options.wallMs;
-    this.#pump = new Pump(this.#time, () => this.#isBusy);
+    this.#pump = new EventPump(this.#time, () => this.#isBusy);
     this.#random = new Random(options.seed);
     this.#peers = new SimNetwork(this.#time, new Random(this.#random.next()));
     const { networkDelayMs } = options;
@@ -133,7 +133,7 @@ export class TestCluster implements AsyncDisposable {
   /** Returns the member with the given name. @throws RangeError listing the valid names. */
   member(name: string): TestMember {
     const found = this.members.find((member) => member.name === name);
-    if (found === undefined) throw this.#unknown(name);
+    if (found === undefined) throw this.#unknownMemberError(name);
     return found;
   }
 
@@ -228,13 +228,13 @@ export class TestCluster implements AsyncDisposable {
    * exists. `refused` breaks connections and refuses new ones.
    */
   cutClients(from: string | 'all' = 'all', kind: CutKind = 'silent'): void {
-    for (const { address } of this.#chosen(from)) this.#network.cut(address, kind);
+    for (const { address } of this.#selectMembers(from)) this.#network.cut(address, kind);
     this.#trace(`clients cut off from ${from}: ${kind}`);
   }
 
   /** Reconnects clients to one member or to all members. */
   restoreClients(to: string | 'all' = 'all'): void {
-    for (const { address } of this.#chosen(to)) this.#network.restore(address);
+    for (const { address } of this.#selectMembers(to)) this.#network.restore(address);
     this.#trace(`clients reconnected to ${to}`);
   }
 
@@ -368,10 +368,10 @@ export class TestCluster implements AsyncDisposable {
   get #isSettled(): boolean {
     const { leader } = this;
     if (leader === undefined) return false;
-    return this.members.every(({ leaderName }) => leaderName === leader.name) && this.#knowAll;
+    return this.members.every(({ leaderName }) => leaderName === leader.name) && this.#allHostsSettled;
   }
 
-  get #knowAll(): boolean {
+  get #allHostsSettled(): boolean {
     return [...this.#hosts.values()].every(({ isSettled }) => isSettled);
   }
 
@@ -393,18 +393,18 @@ export class TestCluster implements AsyncDisposable {
     }
   }
 
-  #chosen(name: string): readonly TestMember[] {
+  #selectMembers(name: string): readonly TestMember[] {
     return name === 'all' ? this.members : [this.member(name)];
   }
 
   #host(name: string): SimMember {
     this.#checkOpen();
     const host = this.#hosts.get(name);
-    if (host === undefined) throw this.#unknown(name);
+    if (host === undefined) throw this.#unknownMemberError(name);
     return host;
   }
 
-  #unknown(name: string): RangeError {
+  #unknownMemberError(name: string): RangeError {
     const names = [...this.#hosts.keys()].join(', ');
     return new RangeError(`unknown member "${name}"; use one of ${names}`);
   }

@@ -9,7 +9,7 @@ import type { Command } from '../../server/src/core/commands/command.ts';
 import { encodeCommand } from '../../server/src/core/commands/command-codec.ts';
 import { Machine } from '../../server/src/core/machine.ts';
 import { putMessage } from '../../server/src/core/messages/requests.ts';
-import { readChanges, recall } from '../../server/src/core/mvcc/past.ts';
+import { readChanges, readAsOf } from '../../server/src/core/mvcc/past.ts';
 import { nodeLatin1 } from '../../server/src/io/node-latin1.ts';
 
 const [keys = 10_000, valueBytes = 32] = process.argv.slice(2).map(Number);
@@ -87,7 +87,7 @@ const known = (daysAgo: number): string => {
   };
   let found = 0;
   const ms = cpuMs(() => {
-    found = finish(recall(machine, { ...range('c', 'd'), ...moment }, machine.pace())).kvs.length;
+    found = finish(readAsOf(machine, { ...range('c', 'd'), ...moment }, machine.pace())).kvs.length;
   });
   return `${found} keys of ${daysAgo} days ago: ${ms.toFixed(0)} ms`;
 };

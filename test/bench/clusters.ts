@@ -15,7 +15,7 @@ import { removeDirectory, scratchDirectory } from './processes.ts';
 const postTimeoutMs = 10_000;
 const host = '127.0.0.1';
 const certificateMs = 24 * 60 * 60 * 1_000;
-const transactionsAtOnce = 8;
+const concurrentTransactions = 8;
 /** etcd refuses transactions with more than 128 operations or 1.5 MiB. */
 const keysPerFill = 100;
 const bytesPerFill = 500_000;
@@ -148,7 +148,7 @@ export async function fill(
       await system.put(endpoint, keys.slice(from, next), value);
     }
   };
-  await Promise.all(Array.from({ length: transactionsAtOnce }, work));
+  await Promise.all(Array.from({ length: concurrentTransactions }, work));
 }
 
 /** Sends JSON with POST and returns the parsed response. @throws Error if the status is not 200. */

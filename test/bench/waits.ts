@@ -9,7 +9,7 @@
  */
 import { parseArgs } from 'node:util';
 import { cleanUp } from './processes.ts';
-import { burden } from './waits/burden.ts';
+import { stress } from './waits/burden.ts';
 import { messageOf } from './waits/call.ts';
 import { growth, growthRows } from './waits/growth.ts';
 import { heavyRequests } from './waits/heavy-requests.ts';
@@ -57,7 +57,7 @@ if (parts.includes('growth')) {
 }
 if (parts.includes('burden')) {
   for (const row of chosen(heavyRequests))
-    await attempt(row.request, () => burden(measure, row, operation));
+    await attempt(row.request, () => stress(measure, row, operation));
 }
 
 /** Prints an error, so that the other rows still run. */

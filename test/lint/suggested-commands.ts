@@ -44,12 +44,12 @@ export function commandsInSource(file: string, source: string): Suggestion[] {
   if (/\/(help\/|program\.ts)/.test(file)) return inText(text, 'mention');
   if (!text.includes('verb({')) return inText(text, 'message');
   return [
-    ...inText(text.match(helpOfVerb)?.join('\n') ?? '', 'mention'),
-    ...inText(text.replace(helpOfVerb, ''), 'message'),
+    ...inText(text.match(helpOfCommand)?.join('\n') ?? '', 'mention'),
+    ...inText(text.replace(helpOfCommand, ''), 'message'),
   ];
 }
 
-const helpOfVerb = /^ *(description|help|examples):\s+(`[^`]*`,|['"][\s\S]*?['"],)$/gm;
+const helpOfCommand = /^ *(description|help|examples):\s+(`[^`]*`,|['"][\s\S]*?['"],)$/gm;
 
 /** Returns the arguments of a command line, up to a comment, a redirection or the next command. */
 export function argumentsOf(line: string): string[] {

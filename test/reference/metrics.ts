@@ -1,4 +1,4 @@
-import { described } from '../../server/src/api/metrics/page.ts';
+import { metricDescriptions } from '../../server/src/api/metrics/page.ts';
 import { memberEventKinds } from '../../server/src/member/events.ts';
 import { processEventKinds } from '../../server/src/start/log.ts';
 import { code, page, table } from './markdown.ts';
@@ -13,7 +13,7 @@ export function metricsPage(): string {
     ].join('\n'),
     table(
       ['Name', 'Type', 'Description'],
-      described.map(({ name, type, help }) => [code(name), type, help]),
+      metricDescriptions.map(({ name, type, help }) => [code(name), type, help]),
     ),
   );
 }

@@ -1,5 +1,5 @@
 import type {
-  Created,
+  CreateCallback,
   Disk,
   DiskFile,
   Done,
@@ -143,7 +143,7 @@ export class CrashingDisk implements Disk {
     });
   }
 
-  create(name: string, done: Created): void {
+  create(name: string, done: CreateCallback): void {
     this.#disk.create(name, (error, file) => {
       if (file === undefined) return done(error);
       const kind = kindOf(name);

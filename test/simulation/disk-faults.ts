@@ -141,7 +141,7 @@ export class DiskFaults {
   #mayLose(host: SimHost): boolean {
     const { hosts, leader } = this.#cluster;
     const voters = leader?.member?.raft.membership.voters ?? [];
-    const isDoubtful = ({ isLost, failed, hadIndex, member }: SimHost): boolean =>
+    const isSuspect = ({ isLost, failed, hadIndex, member }: SimHost): boolean =>
       isLost || failed !== undefined || hadIndex > (member?.raft.committed ?? 0);
     const isPlain = leader?.member?.raft.membership.outgoing.length === 0;
     const others = hosts.filter((one) => one !== host && voters.includes(one.memberId));
@@ -154,7 +154,7 @@ export class DiskFaults {
       // A founding member whose first writes were lost joins only when all founding members are up.
       others.every(({ member }) => member?.joined === true) &&
       // No other member may have lost its data: the remaining members must still have the record of the lost member.
-      hosts.filter(isDoubtful).length < lostMax
+      hosts.filter(isSuspect).length < lostMax
     );
   }
 

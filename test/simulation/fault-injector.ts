@@ -1,5 +1,5 @@
 import { Random } from '../../server/src/core/base/random.ts';
-import { calmNetwork } from '../../server/testing/sim-network.ts';
+import { reliableNetwork } from '../../server/testing/sim-network.ts';
 import type { Coverage } from './coverage.ts';
 import { crashPoints } from './crash-points.ts';
 import { DiskFaults } from './disk-faults.ts';
@@ -307,7 +307,7 @@ export class FaultInjector {
   heal(): void {
     this.active = false;
     this.#adaptive?.end();
-    this.#cluster.network.faults = { ...calmNetwork };
+    this.#cluster.network.faults = { ...reliableNetwork };
     this.#cluster.network.heal();
     this.#disks.heal();
     for (const host of this.#cluster.hosts) {

@@ -40,7 +40,7 @@ const hashCheckMs = 3_600_000;
  * - A cache that ran throughout matches the store, and no session continues after its key is lost.
  * - Clients start over only if writes were lost, and write timestamps never go backward.
  */
-export async function setBackDisk(seed: number): Promise<Readonly<Record<string, number>>> {
+export async function rollBackDisk(seed: number): Promise<Readonly<Record<string, number>>> {
   const random = new Random(seed);
   const cluster = await createTestCluster({
     members: random.pick([1, 3, 3, 3, 5]),

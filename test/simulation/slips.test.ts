@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seedsToRun } from '../support/seeds.ts';
-import { makeSlips } from './slips/operator.ts';
+import { makeMistakes } from './slips/operator.ts';
 
 /** Seed 115 wipes a founder after all founders were replaced. */
 const seeds = [115, ...Array.from({ length: 21 }, (_, at) => at + 1)];
@@ -11,9 +11,9 @@ test("no operator mistake causes a split brain, and every member can rejoin", as
   for (const seed of seedsToRun(seeds, 12)) {
     const replay = `replay with: npm run sim -- --world slips --seeds 1 --from ${seed}`;
     reports.push(
-      await makeSlips(seed).catch((cause) => Promise.reject(new Error(replay, { cause }))),
+      await makeMistakes(seed).catch((cause) => Promise.reject(new Error(replay, { cause }))),
     );
   }
-  const missed = Object.keys(reports[0]).filter((slip) => reports.every((one) => one[slip] === 0));
+  const missed = Object.keys(reports[0]).filter((mistake) => reports.every((one) => one[mistake] === 0));
   assert.deepEqual(missed, []);
 });

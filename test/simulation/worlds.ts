@@ -21,9 +21,9 @@ import { versionOf } from '../released/version.ts';
 import type { Ends } from '../support/contest.ts';
 import { present, type Version } from '../support/versions.ts';
 import { stormGateways } from './gateways/gateway-storm.ts';
-import { setBackDisk } from './old-disks.ts';
+import { rollBackDisk } from './old-disks.ts';
 import type { WorldName } from './sim-options.ts';
-import { makeSlips } from './slips/operator.ts';
+import { makeMistakes } from './slips/operator.ts';
 
 /** Counters of a run, by name. */
 export type WorldReport = Readonly<Record<string, number>>;
@@ -64,8 +64,8 @@ export const worlds: Readonly<Record<WorldName, (seed: number) => Promise<WorldR
     }),
   jobs: async (seed) =>
     jobDays(seed, seed % 4 === 0 ? await versionOf(recentRelease(seed / 4)) : present),
-  disks: setBackDisk,
-  slips: makeSlips,
+  disks: rollBackDisk,
+  slips: makeMistakes,
   gateway: (seed) => stormGateways(seed),
   application: async (seed) => {
     const { violations, reached } = await badDays(seed, new Random(seed));

@@ -8,12 +8,12 @@ import {
   type Authority,
   type CertificateOptions,
   createAuthority,
-  type Issued,
+  type IssuedCertificate,
   issue,
   nameOf,
   oids,
   pem,
-  signed,
+  signFields,
 } from '../../cli/src/certificates/certificate.ts';
 import {
   integer,
@@ -22,7 +22,7 @@ import {
   sequence,
   tagged,
   time,
-  yes,
+  booleanTrue,
 } from '../../cli/src/certificates/der.ts';
 import { TlsIdentity, type TlsIdentityOptions } from '../../server/src/io/tls/tls-identity.ts';
 
@@ -32,7 +32,7 @@ export function inDays(days: number): Date {
   return new Date(Date.now() + days * dayMs);
 }
 
-export interface Kept extends Issued {
+export interface Kept extends IssuedCertificate {
   readonly certFile: string;
   readonly keyFile: string;
 }
@@ -51,14 +51,14 @@ function revocationList(
   const version = integer(Buffer.from([1]));
   const fields = [version, ecdsa, nameOf(authority.name), time(inDays(-2)), time(nextUpdate)];
   const list = rows.length === 0 ? [] : [sequence(...rows)];
-  return pem('X509 CRL', signed(authority.privateKey, [...fields, ...list]));
+  return pem('X509 CRL', signFields(authority.privateKey, [...fields, ...list]));
 }
 
 /** Returns a CA whose certificate another CA has signed. */
 function intermediateAuthority(root: Authority): Authority {
   const own = createAuthority('intermediate authority', inDays(30));
   const key = createPublicKey(own.privateKey).export({ type: 'spki', format: 'der' });
-  const isAuthority = sequence(objectId(oids.basicConstraints), yes(), octets(sequence(yes())));
+  const isAuthority = sequence(objectId(oids.basicConstraints), booleanTrue(), octets(sequence(booleanTrue())));
   const fields = [
     tagged(0xa0, integer(Buffer.from([2]))),
     integer(Buffer.from([7])),
@@ -69,7 +69,7 @@ function intermediateAuthority(root: Authority): Authority {
     key,
     tagged(0xa3, sequence(isAuthority)),
   ];
-  return { ...own, cert: pem('CERTIFICATE', signed(root.privateKey, fields)) };
+  return { ...own, cert: pem('CERTIFICATE', signFields(root.privateKey, fields)) };
 }
 
 /** Returns the certificate of a CA that has expired. */
@@ -104,12 +104,12 @@ export class TestAuthority {
   }
 
   /** Writes a revocation list with these certificates and returns its path. */
-  revoke(...revoked: readonly Issued[]): string {
+  revoke(...revoked: readonly IssuedCertificate[]): string {
     return this.revokeUntil(inDays(9), ...revoked);
   }
 
   /** Like {@link revoke}, with the time at which the next list is due. */
-  revokeUntil(nextUpdate: Date, ...revoked: readonly Issued[]): string {
+  revokeUntil(nextUpdate: Date, ...revoked: readonly IssuedCertificate[]): string {
     const certs = revoked.map(({ cert }) => cert);
     return this.file('crl.pem', revocationList(this.authority, certs, nextUpdate));
   }

@@ -9,7 +9,7 @@ import { lockstep, type Outcome } from './command.ts';
 /**
  * A member in this process for the tests of a `describe`, and the `lockstep` command with this member as endpoint.
  */
-export class CommandedMember {
+export class MemberWithCli {
   readonly #dataDir = mkdtempSync(join(tmpdir(), 'lockstep-commanded-'));
   #member: RunningMember | undefined;
   #client: Client | undefined;

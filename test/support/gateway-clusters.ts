@@ -1,25 +1,25 @@
 /** Replaces `@lockstep/server/testing`: the clients of each test cluster connect to gateways, one for each member. */
 
 import { UpstreamAuthentication } from '../../server/src/gateway/authentication.ts';
-import { ClusterHistory } from '../../server/src/gateway/cluster-history.ts';
+import { RestoreDetector } from '../../server/src/gateway/cluster-history.ts';
 import { MemberConnections } from '../../server/src/gateway/member-connections.ts';
 import { GatewayService } from '../../server/src/gateway/service.ts';
 import { UpstreamStore } from '../../server/src/gateway/store.ts';
 import { UpstreamWatches } from '../../server/src/gateway/watch/upstream-watches.ts';
 import { version } from '../../server/src/version.ts';
-import { checked, type TestClusterOptions } from '../../server/testing/cluster-options.ts';
-import type { Front } from '../../server/testing/sim-member.ts';
+import { checkOptions, type TestClusterOptions } from '../../server/testing/cluster-options.ts';
+import type { ServiceWrapper } from '../../server/testing/sim-member.ts';
 import { TestCluster } from '../../server/testing/test-cluster.ts';
 import { InProcessUpstream } from './in-process-upstream.ts';
 
 export * from '../../server/testing/index.ts';
 
-const gateway: Front = (member, { clock, ...options }) => {
+const gateway: ServiceWrapper = (member, { clock, ...options }) => {
   const cluster = new InProcessUpstream(member);
   const watches = new UpstreamWatches({
     calls: cluster,
     clock,
-    history: new ClusterHistory({ cluster, replaced: () => {} }),
+    history: new RestoreDetector({ cluster, replaced: () => {} }),
     currentRevision: () => cluster.currentRevision(),
     authorise: () => cluster.authorise(),
   });
@@ -35,7 +35,7 @@ const gateway: Front = (member, { clock, ...options }) => {
 };
 
 export async function createTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
-  const cluster = new TestCluster(checked(options), gateway);
+  const cluster = new TestCluster(checkOptions(options), gateway);
   await cluster.start();
   return cluster;
 }

@@ -49,9 +49,9 @@ export class Command {
   constructor(line: string, where: string) {
     this.where = where;
     this.silent = line.startsWith('(') && line.endsWith(')');
-    const [verb, ...rest] = wordsOf(this.silent ? line.slice(1, -1) : line);
-    if (verb === undefined) throw new ScriptError(`${where}: a command needs a verb`);
-    this.verb = verb;
+    const [command, ...rest] = wordsOf(this.silent ? line.slice(1, -1) : line);
+    if (command === undefined) throw new ScriptError(`${where}: a command needs a verb`);
+    this.verb = command;
     for (const word of rest) {
       const equals = word.indexOf('=');
       if (equals < 1) this.#words.push(word);

@@ -9,7 +9,7 @@ import {
 } from '@bufbuild/protobuf';
 import { emptyBytes, TableError } from '@lockstep/client/protocol';
 import { encodeAnswer } from '../../server/src/api/etcd/grpc/codec.ts';
-import type { Answers, Call, Duplex, Method } from '../../server/src/api/etcd/grpc/method.ts';
+import type { ResponseSink, Call, Duplex, Method } from '../../server/src/api/etcd/grpc/method.ts';
 import { etcdMethods } from '../../server/src/api/etcd/services/all-services.ts';
 import type { EtcdStream } from '../../server/src/etcd/client/etcd-stream.ts';
 import { KV, Maintenance, type StatusResponse, Watch } from '../../server/src/etcd/gen/rpc_pb.ts';
@@ -82,7 +82,7 @@ export class InProcessUpstream implements Upstream {
     message: never,
   ): Promise<MessageShape<Method['output']>> {
     return new Promise((resolve, reject) => {
-      const answers: Answers<unknown> = {
+      const answers: ResponseSink<unknown> = {
         hasRoom: () => true,
         onRoom: () => {},
         send: (answer) => resolve(messageOf(method, answer)),

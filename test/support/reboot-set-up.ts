@@ -4,7 +4,7 @@ import { type AgentSettings, agentSettings } from '../../cli/src/reboots/agent/a
 import { planAgentFiles } from '../../cli/src/reboots/set-up/agent-files.ts';
 import { pathsBelow } from '../../cli/src/set-up/paths.ts';
 
-export { firstPolicy } from '../../cli/src/reboots/set-up/first-policy.ts';
+export { initialPolicy } from '../../cli/src/reboots/set-up/first-policy.ts';
 
 /** Returns the settings of an agent that has joined with these options. Writes no file. */
 export async function joinedSettings(group: string, words: string[]): Promise<AgentSettings> {

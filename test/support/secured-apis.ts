@@ -15,7 +15,7 @@ export async function backupOf(store: TestStore): Promise<Uint8Array> {
 }
 
 /** Enables auth with the user root, whose password is root. */
-export function enforceRights(store: TestStore): void {
+export function enforcePermissions(store: TestStore): void {
   const passwordHash = 'hash of root';
   store.changeRights({ action: 'userAdd', name: 'root', passwordHash, noPassword: false });
   store.changeRights({ action: 'userGrantRole', name: 'root', role: 'root' });
@@ -33,6 +33,6 @@ export async function openSecuredApis(t: TestContext): Promise<SecuredApis> {
   const authority = new TestAuthority(t);
   const { identity } = await openIdentity(authority.issue('server'), { caFile: authority.caFile });
   const open = await openApis(t, { tls: { source: identity }, commonNameOf });
-  enforceRights(open.store);
+  enforcePermissions(open.store);
   return { ...open, authority, certificate: authority.issue('client') };
 }

@@ -1,5 +1,5 @@
 import type { Auth, Client } from '@lockstep/client';
-import { type Context, group, show, verb, warnOfDisabledAuth, withClient } from '../shell/index.ts';
+import { type Context, group, show, defineCommand, warnOfDisabledAuth, withClient } from '../shell/index.ts';
 
 export const auth = group({
   name: 'auth',
@@ -8,7 +8,7 @@ export const auth = group({
     'Enables and disables authentication. When it is enabled, every request must be made as a ' +
     "user (--user or --token), and that user's roles determine which keys it can read and write.",
   verbs: [
-    verb({
+    defineCommand({
       usage: 'enable',
       summary: 'enable authentication',
       description:
@@ -27,7 +27,7 @@ lockstep user delete root`,
         return { text: 'Authentication Enabled\n' };
       },
     }),
-    verb({
+    defineCommand({
       usage: 'disable',
       summary: 'disable authentication',
       description: 'Disables authentication. Users and roles are kept.',
@@ -38,7 +38,7 @@ lockstep user delete root`,
         return { text: 'Authentication Disabled\n' };
       },
     }),
-    verb({
+    defineCommand({
       usage: 'status',
       summary: 'show whether authentication is enabled',
       description: 'Prints whether authentication is enabled, and the auth revision.',
@@ -80,7 +80,7 @@ export async function withAuth<Result>(
 }
 
 /** Grants or revokes, and prints `text`. Warns if the change has no effect yet. */
-export async function changeRights(
+export async function changePermissions(
   context: Context,
   change: (auth: Auth) => Promise<unknown>,
   text: string,

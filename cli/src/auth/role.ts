@@ -1,7 +1,7 @@
 import type { Permission, PermissionKind } from '@lockstep/client';
 import { selection, selectionOptions } from '../keys/selection.ts';
-import { group, printableText, UsageError, verb, warn } from '../shell/index.ts';
-import { changeRights, withAuth } from './auth.ts';
+import { group, printableText, UsageError, defineCommand, warn } from '../shell/index.ts';
+import { changePermissions, withAuth } from './auth.ts';
 
 const kinds: readonly PermissionKind[] = ['read', 'write', 'readwrite'];
 
@@ -10,7 +10,7 @@ export const role = group({
   summary: 'manage roles and their permissions',
   description: "Manages the cluster's roles. Requires the root role.",
   verbs: [
-    verb({
+    defineCommand({
       usage: 'add <role>',
       summary: 'create a role',
       description: 'Creates a role with no permissions.',
@@ -21,7 +21,7 @@ export const role = group({
         return { text: `Role ${role} created\n` };
       },
     }),
-    verb({
+    defineCommand({
       usage: 'grant-permission <role> <kind> <key> [end]',
       summary: 'grant read or write access to keys',
       description: 'Grants read, write or readwrite access to a key, or to the range [key, end).',
@@ -39,10 +39,10 @@ export const role = group({
         if (key === '' && options.prefix === true)
           warn(context.io, 'the prefix is empty, so this permission applies to all keys');
         const text = `Role ${role} updated\n`;
-        return changeRights(context, (auth) => auth.grantPermission(role, permission, keys), text);
+        return changePermissions(context, (auth) => auth.grantPermission(role, permission, keys), text);
       },
     }),
-    verb({
+    defineCommand({
       usage: 'get <role>',
       summary: "show a role's permissions",
       description: 'Prints which keys a role can read and write.',
@@ -53,7 +53,7 @@ export const role = group({
         return { json: { role, permissions }, text: [`Role ${role}`, ...rowsOf(permissions)] };
       },
     }),
-    verb({
+    defineCommand({
       usage: 'revoke-permission <role> <key> [end]',
       summary: 'revoke a permission',
       description:
@@ -64,10 +64,10 @@ export const role = group({
       run(context, { role, key, end, ...options }) {
         const keys = selection(key, end, options);
         const text = `Role ${role} updated\n`;
-        return changeRights(context, (auth) => auth.revokePermission(role, keys), text);
+        return changePermissions(context, (auth) => auth.revokePermission(role, keys), text);
       },
     }),
-    verb({
+    defineCommand({
       usage: 'list',
       summary: 'list all roles',
       description: 'Prints the names of all roles.',
@@ -78,7 +78,7 @@ export const role = group({
         return { json: { roles }, text: roles.map(printableText) };
       },
     }),
-    verb({
+    defineCommand({
       usage: 'delete <role>',
       summary: 'delete a role',
       description: 'Deletes a role and revokes it from all users.',

@@ -1,5 +1,5 @@
-import { group, newPassword, printableText, UsageError, verb } from '../shell/index.ts';
-import { changeRights, withAuth } from './auth.ts';
+import { group, newPassword, printableText, UsageError, defineCommand } from '../shell/index.ts';
+import { changePermissions, withAuth } from './auth.ts';
 
 const passwordOption = {
   '--new-user-password <password>': 'the new password (visible in the process list)',
@@ -10,7 +10,7 @@ export const user = group({
   summary: 'manage users and their passwords and roles',
   description: "Manages the cluster's users. Requires the root role.",
   verbs: [
-    verb({
+    defineCommand({
       usage: 'add <name>',
       summary: 'create a user',
       description:
@@ -38,7 +38,7 @@ lockstep user add bob --new-user-password secret`,
         return { text: `User ${name} created\n` };
       },
     }),
-    verb({
+    defineCommand({
       usage: 'passwd <name>',
       summary: "change a user's password",
       description: "Changes a user's password and invalidates their auth tokens.",
@@ -51,7 +51,7 @@ lockstep user add bob --new-user-password secret`,
         return { text: 'Password updated\n' };
       },
     }),
-    verb({
+    defineCommand({
       usage: 'grant-role <name> <role>',
       summary: 'grant a role to a user',
       description: 'Grants a role to a user. The root role has all permissions.',
@@ -59,10 +59,10 @@ lockstep user add bob --new-user-password secret`,
       table: 'as text',
       run(context, { name, role }) {
         const text = `Role ${role} is granted to user ${name}\n`;
-        return changeRights(context, (auth) => auth.grantRole(name, role), text);
+        return changePermissions(context, (auth) => auth.grantRole(name, role), text);
       },
     }),
-    verb({
+    defineCommand({
       usage: 'get <name>',
       summary: "show a user's roles",
       description: 'Prints the roles granted to a user.',
@@ -76,7 +76,7 @@ lockstep user add bob --new-user-password secret`,
         };
       },
     }),
-    verb({
+    defineCommand({
       usage: 'list',
       summary: 'list all users',
       description: 'Prints the names of all users.',
@@ -87,7 +87,7 @@ lockstep user add bob --new-user-password secret`,
         return { json: { users }, text: users.map(printableText) };
       },
     }),
-    verb({
+    defineCommand({
       usage: 'revoke-role <name> <role>',
       summary: 'revoke a role from a user',
       description: 'Revokes a role from a user.',
@@ -95,10 +95,10 @@ lockstep user add bob --new-user-password secret`,
       table: 'as text',
       run(context, { name, role }) {
         const text = `Role ${role} is revoked from user ${name}\n`;
-        return changeRights(context, (auth) => auth.revokeRole(name, role), text);
+        return changePermissions(context, (auth) => auth.revokeRole(name, role), text);
       },
     }),
-    verb({
+    defineCommand({
       usage: 'delete <name>',
       summary: 'delete a user',
       description: 'Deletes a user and invalidates their auth tokens.',

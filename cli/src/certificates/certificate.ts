@@ -21,16 +21,16 @@ import {
   tagged,
   time,
   utf8,
-  yes,
+  booleanTrue,
 } from './der.ts';
 
 /** Both are in PEM. */
-export interface Issued {
+export interface IssuedCertificate {
   readonly cert: string;
   readonly key: string;
 }
 
-export interface Authority extends Issued {
+export interface Authority extends IssuedCertificate {
   readonly name: string;
   readonly privateKey: KeyObject;
   readonly keyId: Buffer;
@@ -64,14 +64,14 @@ const clockSkewMs = hourMs;
 const usageBits = { digitalSignature: 0x80, keyCertSign: 0x04, crlSign: 0x02 } as const;
 
 /** Creates a self-signed CA. */
-export function createAuthority(name: string, validTo: Date, validFrom = recently()): Authority {
+export function createAuthority(name: string, validTo: Date, validFrom = backdatedNow()): Authority {
   const { publicKey, privateKey } = keyPair();
   const spki = publicKey.export({ type: 'spki', format: 'der' });
   const keyId = keyIdOf(publicKey);
-  const cert = signed(privateKey, [
-    ...begin(name, validFrom, validTo, name, spki),
+  const cert = signFields(privateKey, [
+    ...leadingFields(name, validFrom, validTo, name, spki),
     extensions([
-      critical(oids.basicConstraints, sequence(yes())),
+      critical(oids.basicConstraints, sequence(booleanTrue())),
       critical(oids.keyUsage, bits(Buffer.from([usageBits.keyCertSign | usageBits.crlSign]), 1)),
       extension(oids.subjectKeyIdentifier, octets(keyId)),
     ]),
@@ -80,7 +80,7 @@ export function createAuthority(name: string, validTo: Date, validFrom = recentl
 }
 
 /** Returns undefined unless `createAuthority` could have made this pair. */
-export function readAuthority({ cert, key }: Issued): Authority | undefined {
+export function readAuthority({ cert, key }: IssuedCertificate): Authority | undefined {
   try {
     const [certificate, privateKey] = [new X509Certificate(cert), createPrivateKey(key)];
     const name = /^CN=(.*)$/.exec(certificate.subject)?.[1];
@@ -93,7 +93,7 @@ export function readAuthority({ cert, key }: Issued): Authority | undefined {
 }
 
 /** @throws RangeError if a host is neither a host name nor an IP address. */
-export function issue(authority: Authority, options: CertificateOptions): Issued {
+export function issue(authority: Authority, options: CertificateOptions): IssuedCertificate {
   const { publicKey, privateKey } = keyPair();
   return { cert: certify(authority, publicKey, options), key: pemOfKey(privateKey) };
 }
@@ -104,11 +104,11 @@ export function certify(
   publicKey: KeyObject,
   options: CertificateOptions,
 ): string {
-  const { commonName, usages, hosts = [], validFrom = recently(), validTo } = options;
+  const { commonName, usages, hosts = [], validFrom = backdatedNow(), validTo } = options;
   const spki = publicKey.export({ type: 'spki', format: 'der' });
   const purposes = usages.map((usage) => objectId(oids[`${usage}Auth`]));
-  const cert = signed(authority.privateKey, [
-    ...begin(authority.name, validFrom, validTo, commonName, spki),
+  const cert = signFields(authority.privateKey, [
+    ...leadingFields(authority.name, validFrom, validTo, commonName, spki),
     extensions([
       critical(oids.basicConstraints, sequence()),
       critical(oids.keyUsage, bits(Buffer.from([usageBits.digitalSignature]), 7)),
@@ -123,7 +123,7 @@ export function certify(
   return pem('CERTIFICATE', cert);
 }
 
-function recently(): Date {
+function backdatedNow(): Date {
   return new Date(Date.now() - clockSkewMs);
 }
 
@@ -145,7 +145,7 @@ function pemOfKey(privateKey: KeyObject): string {
 }
 
 /** Returns the fields of a TBSCertificate up to subjectPublicKeyInfo. */
-function begin(issuer: string, from: Date, to: Date, subject: string, spki: Buffer): Buffer[] {
+function leadingFields(issuer: string, from: Date, to: Date, subject: string, spki: Buffer): Buffer[] {
   // Random, with a positive sign and no leading zeros.
   const serial = randomBytes(16);
   serial[0] = ((serial[0] ?? 0) & 0x7f) | 0x40;
@@ -167,7 +167,7 @@ export function nameOf(commonName: string): Buffer {
 }
 
 /** Returns a signed structure: a certificate, or a revocation list in tests. */
-export function signed(privateKey: KeyObject, fields: readonly Buffer[]): Buffer {
+export function signFields(privateKey: KeyObject, fields: readonly Buffer[]): Buffer {
   const body = sequence(...fields);
   return sequence(body, ecdsa, bits(sign('sha256', body, privateKey)));
 }
@@ -193,7 +193,7 @@ function extension(oid: string, value: Buffer): Buffer {
 }
 
 function critical(oid: string, value: Buffer): Buffer {
-  return sequence(objectId(oid), yes(), octets(value));
+  return sequence(objectId(oid), booleanTrue(), octets(value));
 }
 
 function generalName(host: string): Buffer {

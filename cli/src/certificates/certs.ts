@@ -1,4 +1,4 @@
-import { group, verb } from '../shell/index.ts';
+import { group, defineCommand } from '../shell/index.ts';
 
 export const certs = group({
   name: 'certs',
@@ -6,7 +6,7 @@ export const certs = group({
   description: 'Creates certificates for clients and members.',
   hasHelpVerb: true,
   verbs: [
-    verb({
+    defineCommand({
       usage: 'dev',
       summary: 'create a CA and certificates for a server, a peer and a client',
       description:

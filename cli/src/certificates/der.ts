@@ -32,7 +32,7 @@ export const sequence = (...parts: readonly Uint8Array[]): Buffer =>
 export const setOf = (part: Uint8Array): Buffer => tagged(tags.set, part);
 export const octets = (bytes: Uint8Array): Buffer => tagged(tags.octetString, bytes);
 export const utf8 = (text: string): Buffer => tagged(tags.utf8String, Buffer.from(text));
-export const yes = (): Buffer => tagged(tags.boolean, Buffer.from([0xff]));
+export const booleanTrue = (): Buffer => tagged(tags.boolean, Buffer.from([0xff]));
 
 /** @param unused the number of unused bits in the last byte. */
 export function bits(bytes: Uint8Array, unused = 0): Buffer {

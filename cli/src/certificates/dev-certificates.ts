@@ -3,7 +3,7 @@ import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { formatAddress, shellQuoted } from '@lockstep/client/internal/base';
 import { UsageError } from '../shell/index.ts';
-import { createAuthority, type Issued, isHostName, issue } from './certificate.ts';
+import { createAuthority, type IssuedCertificate, isHostName, issue } from './certificate.ts';
 
 const dayMs = 24 * 60 * 60 * 1_000;
 const authorityDays = 3_650;
@@ -50,9 +50,9 @@ function checkedHosts(given: string): string[] {
   return [...new Set(hosts)];
 }
 
-type Named = Readonly<Record<'ca' | 'server' | 'peer' | 'client', Issued>>;
+type NamedCertificates = Readonly<Record<'ca' | 'server' | 'peer' | 'client', IssuedCertificate>>;
 
-function createAll(hosts: readonly string[], client: string): Named {
+function createAll(hosts: readonly string[], client: string): NamedCertificates {
   const now = Date.now();
   const validTo = new Date(now + certificateDays * dayMs);
   const ca = createAuthority('Lockstep try-out CA', new Date(now + authorityDays * dayMs));
@@ -71,7 +71,7 @@ interface PemFile {
   readonly isSecret: boolean;
 }
 
-function filesOf(all: Named): PemFile[] {
+function filesOf(all: NamedCertificates): PemFile[] {
   return Object.entries(all).flatMap(([name, { cert, key }]) => [
     { name: `${name}.pem`, pem: cert, isSecret: false },
     { name: `${name}-key.pem`, pem: key, isSecret: true },

@@ -1,23 +1,23 @@
 import type { AlarmsReply, Maintenance } from '@lockstep/client';
-import { type Answer, type Context, group, verb, wholeNumber, withClient } from '../shell/index.ts';
-import { healthVerb } from './health.ts';
+import { type Answer, type Context, group, defineCommand, wholeNumber, withClient } from '../shell/index.ts';
+import { healthCommand } from './health.ts';
 import { findMember, member, memberTitle } from './member.ts';
-import { statusVerb } from './status.ts';
+import { statusCommand } from './status.ts';
 
-export const checkVerbs = [
-  statusVerb('status', 'first'),
-  healthVerb('health'),
+export const checkCommands = [
+  statusCommand('status', 'first'),
+  healthCommand('health'),
   group({
     name: 'endpoint',
     summary: 'check endpoint status and health',
     description: 'Checks each endpoint in --endpoints.',
-    verbs: [statusVerb('endpoint status'), healthVerb('endpoint health')],
+    verbs: [statusCommand('endpoint status'), healthCommand('endpoint health')],
   }),
 ];
 
-export const clusterVerbs = [
+export const clusterCommands = [
   member,
-  verb({
+  defineCommand({
     usage: 'move-leader <member>',
     summary: 'transfer leadership to a member',
     description:
@@ -37,7 +37,7 @@ lockstep move-leader b`,
       });
     },
   }),
-  verb({
+  defineCommand({
     usage: 'compact <revision>',
     alias: 'compaction',
     summary: 'discard history before a revision',
@@ -63,7 +63,7 @@ lockstep compact 2`,
       'Lists and disarms alarms. While the nospace alarm is active, the cluster rejects writes ' +
       'that need more space.',
     verbs: [
-      verb({
+      defineCommand({
         usage: 'list',
         summary: 'list active alarms',
         description: 'Prints the active alarms.',
@@ -71,7 +71,7 @@ lockstep compact 2`,
         table: true,
         run: (context) => alarmsOf(context, (maintenance) => maintenance.alarms()),
       }),
-      verb({
+      defineCommand({
         usage: 'disarm',
         summary: 'clear all alarms',
         description: 'Clears all alarms and prints the ones it cleared.',

@@ -7,21 +7,21 @@ import {
   exitCodes,
   type Io,
   UsageError,
-  type Verb,
-  verb,
+  type CommandDefinition,
+  defineCommand,
   withClient,
 } from '../shell/index.ts';
 import {
   absentNotes,
   type CheckedCluster,
   clusterToCheck,
-  type Ids,
-  isOtherName,
-  separateClusters,
-  strangerSentence,
+  type ResponderIds,
+  isMemberAlias,
+  splitBrainWarnings,
+  foreignEndpointText,
 } from './status.ts';
 
-interface Finding {
+interface HealthResult {
   readonly endpoint: string;
   readonly healthy: boolean;
   readonly tookMs: number;
@@ -29,14 +29,14 @@ interface Finding {
 }
 
 interface Probe {
-  readonly finding: Finding;
+  readonly finding: HealthResult;
   /** Identifies the member that responded. */
-  readonly header: Ids | undefined;
+  readonly header: ResponderIds | undefined;
 }
 
 /** @param path the command's name in its examples, since it is also in the `endpoint` group. */
-export function healthVerb(path: string): Verb {
-  return verb({
+export function healthCommand(path: string): CommandDefinition {
+  return defineCommand({
     usage: 'health',
     summary: 'check the health of each endpoint',
     description:
@@ -51,27 +51,27 @@ export function healthVerb(path: string): Verb {
     table: true,
     async run(context, { cluster, alive }) {
       if (alive && cluster) throw new UsageError('--alive and --cluster cannot be used together');
-      if (alive) return aliveness(context);
+      if (alive) return checkLiveness(context);
       const checked = await clusterToCheck(context, cluster);
       const endpoints = [...checked.endpoints, ...checked.unlisted];
       const probes = (await Promise.all(endpoints.map((one) => probe(context, one)))).filter(
         ({ finding, header }) =>
           header === undefined ||
           !finding.healthy ||
-          !isOtherName(checked, finding.endpoint, header),
+          !isMemberAlias(checked, finding.endpoint, header),
       );
-      const findings = [...withIdsChecked(probes, checked), ...hiddenFaults(checked)];
+      const findings = [...withIdsChecked(probes, checked), ...hiddenMemberFaults(checked)];
       const ids = probes.flatMap(({ finding, header }) =>
         header === undefined ? [] : [[finding.endpoint, header.clusterId] as const],
       );
       return {
         json: findings,
-        text: findings.map((finding) => sentence(context.io, finding)),
+        text: findings.map((finding) => healthLine(context.io, finding)),
         table: () => ({
           head: ['endpoint', 'healthy', 'took', 'reason'],
           rows: findings.map(cells),
         }),
-        warnings: separateClusters(ids),
+        warnings: splitBrainWarnings(ids),
         notes: absentNotes(checked),
         exitCode: findings.every(({ healthy }) => healthy) ? exitCodes.ok : exitCodes.refused,
       };
@@ -83,7 +83,7 @@ const unlistedSentence =
   'no member that has joined the cluster uses this address (if the member was removed, drop it from your endpoints)';
 
 /** A member is not healthy just because something answers at its address. */
-function withIdsChecked(probes: readonly Probe[], checked: CheckedCluster): Finding[] {
+function withIdsChecked(probes: readonly Probe[], checked: CheckedCluster): HealthResult[] {
   const members = checked.members.filter(({ endpoint }) => endpoint !== undefined);
   return probes.map(({ finding, header }, at) => {
     if (header === undefined) {
@@ -93,7 +93,7 @@ function withIdsChecked(probes: readonly Probe[], checked: CheckedCluster): Find
         : finding;
     }
     if (checked.unlisted.includes(finding.endpoint))
-      return { ...finding, healthy: false, reason: finding.reason || strangerSentence(checked) };
+      return { ...finding, healthy: false, reason: finding.reason || foreignEndpointText(checked) };
     const member = members[at];
     if (member === undefined) return finding;
     const isForeign = header.clusterId !== checked.clusterId;
@@ -106,7 +106,7 @@ function withIdsChecked(probes: readonly Probe[], checked: CheckedCluster): Find
 }
 
 /** Returns the faults of members that have no endpoint to check, as behind a gateway. */
-function hiddenFaults({ members }: CheckedCluster): Finding[] {
+function hiddenMemberFaults({ members }: CheckedCluster): HealthResult[] {
   return members.flatMap(({ name, memberId, endpoint, health }) =>
     health?.fault === undefined || endpoint !== undefined
       ? []
@@ -115,7 +115,7 @@ function hiddenFaults({ members }: CheckedCluster): Finding[] {
 }
 
 /** `health --alive`: tells a container engine whether to restart the container. */
-async function aliveness({ timeoutMs }: Context): Promise<Answer> {
+async function checkLiveness({ timeoutMs }: Context): Promise<Answer> {
   const { whyNotAlive } = await import('../shell/alive.ts');
   const reason = await whyNotAlive(timeoutMs);
   if (reason === undefined) return { text: 'alive\n' };
@@ -127,7 +127,7 @@ async function probe(context: Context, endpoint: string): Promise<Probe> {
   await import('@lockstep/client');
   const start = performance.now();
   let reason = '';
-  let header: Ids | undefined;
+  let header: ResponderIds | undefined;
   try {
     [header, reason] = await withClient(context, check, { endpoints: [endpoint] });
   } catch (error) {
@@ -140,7 +140,7 @@ async function probe(context: Context, endpoint: string): Promise<Probe> {
 }
 
 /** Returns the responding member's IDs, and why it is unhealthy ('' if it is healthy). */
-async function check(client: Client): Promise<[Ids | undefined, string]> {
+async function check(client: Client): Promise<[ResponderIds | undefined, string]> {
   const { describeUnhealthy } = await import('@lockstep/client/internal/base');
   const status = await statusOf(client);
   const problem = status?.unhealthy && describeUnhealthy(status.unhealthy, status.name);
@@ -169,7 +169,7 @@ async function statusOf(client: Client): Promise<StatusResult | undefined> {
   }
 }
 
-async function read(client: Client): Promise<Ids> {
+async function read(client: Client): Promise<ResponderIds> {
   const { DeniedError, LockstepError, Maintenance, Members } = await import('@lockstep/client');
   try {
     return (await client.range('health', { countOnly: true })).header;
@@ -187,13 +187,13 @@ async function read(client: Client): Promise<Ids> {
   }
 }
 
-function sentence(io: Io, { endpoint, healthy, tookMs, reason }: Finding): string {
+function healthLine(io: Io, { endpoint, healthy, tookMs, reason }: HealthResult): string {
   const { green, red } = coloursOf(io);
   return healthy
     ? `${endpoint} is ${green('healthy')}: a linearizable read took ${tookMs} ms`
     : `${endpoint} is ${red('unhealthy')}: ${reason}`;
 }
 
-function cells({ endpoint, healthy, tookMs, reason }: Finding): string[] {
+function cells({ endpoint, healthy, tookMs, reason }: HealthResult): string[] {
   return [endpoint, String(healthy), `${tookMs} ms`, reason];
 }

@@ -1,7 +1,7 @@
-import { counted, exitCodes, verb, warn } from '../shell/index.ts';
+import { pluralize, exitCodes, defineCommand, warn } from '../shell/index.ts';
 import { bumpOf, bumpOption } from '../snapshots/restore.ts';
 
-export const recover = verb({
+export const recover = defineCommand({
   usage: 'recover',
   summary: 'start a new cluster from one member after losing quorum',
   description:
@@ -31,11 +31,11 @@ lockstep member recover --data-dir ./member-data --yes`,
     const text =
       confirmed && clusterId !== undefined
         ? [
-            `Member "${name}" (${memberId}) is now the only member of new cluster ${clusterId}: ${counted(keys, 'key')}, revision ${revision}. The old files are kept in ${keptAt}.`,
+            `Member "${name}" (${memberId}) is now the only member of new cluster ${clusterId}: ${pluralize(keys, 'key')}, revision ${revision}. The old files are kept in ${keptAt}.`,
             `Make sure all other members are stopped, then start this one with its usual settings: "systemctl start lockstep" for the service, or "lockstep serve --name ${name} --data-dir ${dataDir}" with its address and TLS flags. Add the others back with "lockstep member invite ADDRESS" if you used init, or "lockstep member add NAME --peer-address HOST:PORT".`,
           ]
         : [
-            `Member "${name}" (cluster members: ${oldMembers.join(', ')}) has ${counted(keys, 'key')} at revision ${revision}. ${uncommitted} of its latest log entries may be uncommitted and will be kept.`,
+            `Member "${name}" (cluster members: ${oldMembers.join(', ')}) has ${pluralize(keys, 'key')} at revision ${revision}. ${uncommitted} of its latest log entries may be uncommitted and will be kept.`,
             'It would become the only member of a new cluster, and any writes it never received would be lost. Add --yes to proceed, but only if a majority of members are permanently lost.',
           ];
     return { json: recovery, text, exitCode: confirmed ? exitCodes.ok : exitCodes.refused };

@@ -1,7 +1,7 @@
 import { watchLines } from '../keys/reply-lines.ts';
-import { exitCodes, show, verb, warn, wholeNumber } from '../shell/index.ts';
+import { exitCodes, show, defineCommand, warn, wholeNumber } from '../shell/index.ts';
 
-export const writes = verb({
+export const writes = defineCommand({
   usage: 'writes',
   summary: "print the writes in a stopped member's log",
   description:

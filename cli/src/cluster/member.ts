@@ -1,9 +1,9 @@
 import type { Members } from '@lockstep/client';
 import type { MemberInfo } from '@lockstep/client/protocol';
-import { type Context, group, UsageError, verb, warn, withClient } from '../shell/index.ts';
+import { type Context, group, UsageError, defineCommand, warn, withClient } from '../shell/index.ts';
 import { recover } from './member-recover.ts';
 import { writes } from './member-writes.ts';
-import { setUpVerbs } from './set-up/verbs.ts';
+import { setupCommands } from './set-up/verbs.ts';
 
 const peerAddressOption = {
   '--peer-address <host:port>': {
@@ -17,8 +17,8 @@ export const member = group({
   summary: 'manage cluster membership',
   description: 'Lists and changes the members of the cluster.',
   verbs: [
-    ...setUpVerbs,
-    verb({
+    ...setupCommands,
+    defineCommand({
       usage: 'list',
       summary: "list the cluster's members",
       description: "Prints each member's ID, state, name, peer address, client address and kind.",
@@ -53,7 +53,7 @@ lockstep member list --output table`,
         };
       },
     }),
-    verb({
+    defineCommand({
       usage: 'add <name>',
       summary: 'add a member and print how to start it',
       description:
@@ -81,12 +81,12 @@ lockstep member list --output table`,
           const said = `member ${name} (${result.member.memberId}) added: ${fate}`;
           return {
             json: result,
-            text: `${said}\n${howToStart(name, result.member, result.members)}`,
+            text: `${said}\n${startInstructions(name, result.member, result.members)}`,
           };
         });
       },
     }),
-    verb({
+    defineCommand({
       usage: 'update <member>',
       summary: "change a member's peer address",
       description: 'Changes the peer address of a member, identified by name, ID or peer address.',
@@ -102,7 +102,7 @@ lockstep member list --output table`,
           };
         }),
     }),
-    verb({
+    defineCommand({
       usage: 'promote <member>',
       summary: 'promote a learner to a voter',
       description:
@@ -116,7 +116,7 @@ lockstep member list --output table`,
           return { json: result, text: `member ${memberTitle(member)} is now a voter\n` };
         }),
     }),
-    verb({
+    defineCommand({
       usage: 'replace <member>',
       summary: 'replace a member with a new one',
       description:
@@ -142,10 +142,10 @@ lockstep member list --output table`,
           const result = await members.replace(old.memberId, peerAddress);
           const others = result.members.filter(({ memberId }) => memberId !== old.memberId);
           const said = `member ${name} (${result.member.memberId}) added: it will replace ${memberTitle(old)} once it has caught up`;
-          return { json: result, text: `${said}\n${howToStart(name, result.member, others)}` };
+          return { json: result, text: `${said}\n${startInstructions(name, result.member, others)}` };
         }),
     }),
-    verb({
+    defineCommand({
       usage: 'remove <member>',
       summary: 'remove a member from the cluster',
       description:
@@ -200,13 +200,13 @@ export function findMember(members: readonly MemberInfo[], target: string): Memb
   if (only !== undefined && found.length === 1) return only;
   if (only !== undefined) {
     throw new UsageError(
-      `"${target}" matches several members: ${listed(found)}; specify the ID instead`,
+      `"${target}" matches several members: ${memberTitles(found)}; specify the ID instead`,
     );
   }
   const hint = members.some(({ name }) => name === '')
     ? '\n  a member has no name until it has started, so use its peer address or ID'
     : '';
-  throw new UsageError(`unknown member "${target}"; the members are ${listed(members)}${hint}`);
+  throw new UsageError(`unknown member "${target}"; the members are ${memberTitles(members)}${hint}`);
 }
 
 /** Returns the name and the id, or the peer address and the id of a member that has not started. */
@@ -214,7 +214,7 @@ export function memberTitle({ name, peerAddress, memberId }: MemberInfo): string
   return `${name || peerAddress} (${memberId})`;
 }
 
-function listed(members: readonly MemberInfo[]): string {
+function memberTitles(members: readonly MemberInfo[]): string {
   return members.map(memberTitle).join(', ');
 }
 
@@ -237,7 +237,7 @@ function checkName(name: string): void {
 }
 
 /** The settings can be pasted into a shell or an environment file, so the YAML is a comment. */
-function howToStart(name: string, added: MemberInfo, members: readonly MemberInfo[]): string {
+function startInstructions(name: string, added: MemberInfo, members: readonly MemberInfo[]): string {
   const others = members
     .filter((member) => member.memberId !== added.memberId && member.name !== '')
     .map((member) => `${member.name}=${member.peerAddress}`);

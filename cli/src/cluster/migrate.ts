@@ -5,7 +5,7 @@ import {
   type OptionsOf,
   readTlsFiles,
   UsageError,
-  verb,
+  defineCommand,
 } from '../shell/index.ts';
 
 const migrateOptions = {
@@ -28,7 +28,7 @@ const migrateOptions = {
 
 type MigrateOptions = OptionsOf<typeof migrateOptions>;
 
-export const migrate = verb({
+export const migrate = defineCommand({
   usage: 'migrate',
   summary: 'copy keys from or to a running etcd cluster',
   place: 'extras',

@@ -14,9 +14,9 @@ import {
 import {
   type Answer,
   type Context,
-  counted,
+  pluralize,
   exitCodes,
-  isAffirmed,
+  askYesNo,
   show,
   UsageError,
   warn,
@@ -65,7 +65,7 @@ export async function runMigration(
       io,
       'keys outside the prefix will also lose their history on the target; use --lower-revision to keep it',
     );
-    if (io.stdin.isTTY === true && !(await isAffirmed(io, 'Permanently discard that history?')))
+    if (io.stdin.isTTY === true && !(await askYesNo(io, 'Permanently discard that history?')))
       return exitCodes.refused;
   }
   const migration = new Migration({
@@ -75,7 +75,7 @@ export async function runMigration(
     locks,
     overwrite,
     lowerRevision,
-    advance: isImport ? (revision) => advance({ ...context, auth }, revision) : undefined,
+    advance: isImport ? (revision) => advanceRevision({ ...context, auth }, revision) : undefined,
     tell: (event) => void show(context, { json: event, text: [lineOf(event)] }),
   });
   if (untilCaughtUp) migration.finish();
@@ -138,7 +138,7 @@ function nextStepOf(refusal: string, side: SideName, flag: string): string | und
   return `the migration requires a user ${needed}: set ${flag}`;
 }
 
-async function advance(context: Context, revision: number): Promise<void> {
+async function advanceRevision(context: Context, revision: number): Promise<void> {
   const withTimeout = { ...context, timeoutMs: Math.max(context.timeoutMs, advanceMsMax) };
   try {
     await withClient(withTimeout, (client) => client.compact(revision, { advance: true }));
@@ -155,13 +155,13 @@ function lineOf(event: MigrationEvent): string {
     case 'raising':
       return `raising the target's revision with writes: ${event.revision} of ${event.to}`;
     case 'comparing':
-      return `compared ${counted(event.keys, 'key')} so far, wrote ${event.written}`;
+      return `compared ${pluralize(event.keys, 'key')} so far, wrote ${event.written}`;
     case 'compared': {
       const { revision, keys, written, deleted } = event;
-      return `compared ${counted(keys, 'key')} at source revision ${revision}: wrote ${written}, deleted ${deleted}`;
+      return `compared ${pluralize(keys, 'key')} at source revision ${revision}: wrote ${written}, deleted ${deleted}`;
     }
     case 'caught up':
-      return `caught up to source revision ${event.revision}: ${counted(event.changes, 'change')} replicated`;
+      return `caught up to source revision ${event.revision}: ${pluralize(event.changes, 'change')} replicated`;
     case 'again':
       return `${event.why}: comparing both sides again`;
     case 'waiting':
@@ -177,7 +177,7 @@ function lineOf(event: MigrationEvent): string {
 
 function summaryOf({ revision, targetRevision, keys, leases }: MigrationResult): string {
   return (
-    `Done: both sides have the same ${counted(keys, 'key')} as of source revision ${revision}, with ${counted(leases, 'lease')} ` +
+    `Done: both sides have the same ${pluralize(keys, 'key')} as of source revision ${revision}, with ${pluralize(leases, 'lease')} ` +
     `copied. The target is at revision ${targetRevision}, and clients can switch to it.`
   );
 }

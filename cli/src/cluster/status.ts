@@ -3,12 +3,12 @@ import type { Failures } from '@lockstep/client/internal';
 import {
   type Answer,
   type Context,
-  counted,
+  pluralize,
   describeFailure,
-  isSilence,
-  type Place,
-  type Verb,
-  verb,
+  isUnanswered,
+  type HelpPlacement,
+  type CommandDefinition,
+  defineCommand,
   warn,
   withClient,
 } from '../shell/index.ts';
@@ -19,8 +19,8 @@ interface Row {
 }
 
 /** @param path the command's name in its examples, since it is also in the `endpoint` group. */
-export function statusVerb(path: string, place: Place = 'heading'): Verb {
-  return verb({
+export function statusCommand(path: string, place: HelpPlacement = 'heading'): CommandDefinition {
+  return defineCommand({
     usage: 'status',
     summary: 'show the status of each endpoint',
     place,
@@ -56,16 +56,16 @@ async function statusOf(context: Context, checked: CheckedCluster): Promise<Answ
   );
   const rows = (await Promise.all(requests))
     .filter((row) => row !== undefined)
-    .filter(({ endpoint, status }) => !isOtherName(checked, endpoint, status.header));
-  const strangers = rows.filter(({ endpoint }) => checked.unlisted.includes(endpoint));
+    .filter(({ endpoint, status }) => !isMemberAlias(checked, endpoint, status.header));
+  const foreignRows = rows.filter(({ endpoint }) => checked.unlisted.includes(endpoint));
   return {
     json: rows,
-    text: () => rows.map(sentence),
+    text: () => rows.map(statusLine),
     table: () =>
       rows.length === 0 ? [] : [{ head, rows: rows.map(cells) }, ...rows.flatMap(errorLines)],
     warnings: [
-      ...strangers.map(({ endpoint }) => `${endpoint}: ${strangerSentence(checked)}`),
-      ...separateClusters(rows.map(({ endpoint, status }) => [endpoint, status.header.clusterId])),
+      ...foreignRows.map(({ endpoint }) => `${endpoint}: ${foreignEndpointText(checked)}`),
+      ...splitBrainWarnings(rows.map(({ endpoint, status }) => [endpoint, status.header.clusterId])),
     ],
     notes: absentNotes(checked),
     exitCode,
@@ -73,7 +73,7 @@ async function statusOf(context: Context, checked: CheckedCluster): Promise<Answ
 }
 
 /** Returns a warning if the endpoints are not of one cluster, as after a start without `initial-cluster`. */
-export function separateClusters(
+export function splitBrainWarnings(
   ids: readonly (readonly [endpoint: string, clusterId: string])[],
 ): string[] {
   const clusters = new Map<string, string[]>();
@@ -98,19 +98,19 @@ export interface CheckedCluster {
   readonly clusterId?: string | undefined;
 }
 
-export interface Ids {
+export interface ResponderIds {
   readonly clusterId: string;
   readonly memberId: string;
 }
 
 /** Returns true if a listed member has answered at an unlisted endpoint, so that it is checked anyway. */
-export function isOtherName(checked: CheckedCluster, endpoint: string, answered: Ids): boolean {
+export function isMemberAlias(checked: CheckedCluster, endpoint: string, answered: ResponderIds): boolean {
   if (!checked.unlisted.includes(endpoint) || answered.clusterId !== checked.clusterId)
     return false;
   return checked.members.some(({ memberId }) => memberId === answered.memberId);
 }
 
-export function strangerSentence({ members }: CheckedCluster): string {
+export function foreignEndpointText({ members }: CheckedCluster): string {
   const names = members.map(({ name, peerAddress }) => name || peerAddress).join(', ');
   return `this endpoint is not part of the cluster formed by ${names}, so your endpoints point to more than one cluster`;
 }
@@ -167,7 +167,7 @@ async function kindOf(
       (client) => new Maintenance(client).status(),
       use,
     );
-    if (isOtherName(cluster, endpoint, header)) return 'alias';
+    if (isMemberAlias(cluster, endpoint, header)) return 'alias';
     // A removed member responds for a moment each time its service restarts.
     return header.clusterId === cluster.clusterId && leaderId === null ? 'absent' : 'other';
   } catch (error) {
@@ -176,7 +176,7 @@ async function kindOf(
     const hasResponded = failures.some(
       ([, { fault }]) => fault === 'untrusted' || fault === 'refused',
     );
-    return isSilence({ code }) && !hasResponded ? 'absent' : 'other';
+    return isUnanswered({ code }) && !hasResponded ? 'absent' : 'other';
   }
 }
 
@@ -226,7 +226,7 @@ function errorLines({ endpoint, status }: Row): string[] {
   return status.errors.map((error) => `${status.name || endpoint}: ${error}`);
 }
 
-function sentence({ endpoint, status }: Row): string {
+function statusLine({ endpoint, status }: Row): string {
   const { name, version, raftTerm, raftIndex, appliedIndex, keys, header } = status;
   const parts = [
     `${endpoint}: ${name} (id ${header.memberId})`,
@@ -236,7 +236,7 @@ function sentence({ endpoint, status }: Row): string {
     `term ${raftTerm}`,
     `log ${raftIndex}, applied ${appliedIndex}`,
     `revision ${header.revision}`,
-    isGateway(status) ? 'keys not counted' : counted(keys, 'key'),
+    isGateway(status) ? 'keys not counted' : pluralize(keys, 'key'),
     ...status.errors,
   ];
   return parts.join(', ');

@@ -18,7 +18,7 @@ import {
   coloursOf,
   exitCodes,
   type Io,
-  isAffirmed,
+  askYesNo,
   printable,
   show,
   textOf,
@@ -198,7 +198,7 @@ async function confirm(io: Io, yes: boolean): Promise<boolean> {
     warn(io, 'nothing was written; add --yes to apply the changes');
     return false;
   }
-  const isConfirmed = await isAffirmed(io, 'Write these changes?');
+  const isConfirmed = await askYesNo(io, 'Write these changes?');
   if (!isConfirmed) warn(io, 'nothing was written');
   return isConfirmed;
 }

@@ -1,9 +1,9 @@
-import { type Context, printableText, UsageError, verb } from '../shell/index.ts';
+import { type Context, printableText, UsageError, defineCommand } from '../shell/index.ts';
 import { type ApplyOptions, applyOptions, checkApplyOptions, guardHelp } from './apply-options.ts';
 import { erase } from './erase.ts';
-import { exportVerb } from './export.ts';
+import { exportCommand } from './export.ts';
 import { history } from './history.ts';
-import { importVerb } from './import.ts';
+import { importCommand } from './import.ts';
 import { revert } from './revert.ts';
 import { schema } from './schema.ts';
 
@@ -13,13 +13,13 @@ semaphore and reboot records belong to running programs and are left untouched. 
 types, and a newly created folder gets the source's schema.
 ${guardHelp}`;
 
-export const configurationVerbs = [
-  importVerb,
-  exportVerb,
+export const configurationCommands = [
+  importCommand,
+  exportCommand,
   history,
   erase,
   revert,
-  verb({
+  defineCommand({
     usage: 'copy <from> <to>',
     summary: 'copy keys to another prefix',
     place: 'extras',
@@ -39,7 +39,7 @@ lockstep copy staging/ production/ --yes`,
     run: (context, given) =>
       copy(context, given, { renames: false, deletes: given.delete === true }),
   }),
-  verb({
+  defineCommand({
     usage: 'rename <from> <to>',
     summary: 'rename a key or a key prefix',
     place: 'extras',

@@ -3,7 +3,7 @@ import { accessSync, constants, type Dirent, readdirSync, type Stats, statSync }
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { reservedStart } from '@lockstep/client/internal';
-import { listed, type Room, type Target, type TargetPair, valueBytesMax } from '@lockstep/editing';
+import { shortList, type RequestLimits, type Target, type TargetPair, valueBytesMax } from '@lockstep/editing';
 import { directoriesOf, nameFault } from '../files/file-names.ts';
 import { printable, printableText, textOf, UsageError } from '../shell/index.ts';
 
@@ -12,11 +12,11 @@ export interface DirectoryOptions {
   readonly hidden: boolean;
   /** Remove one line break at the end of each value. */
   readonly trimNewline: boolean;
-  readonly room: Room;
+  readonly room: RequestLimits;
 }
 
 /** Bounds the memory for values. */
-const filesReadTogether = 16;
+const concurrentReads = 16;
 
 /**
  * The files below a directory as keys below a prefix: the path of a file, with "/", is the rest of its key.
@@ -48,7 +48,7 @@ export class Directory implements Target {
     this.#directories = new Set([...this.#files].flatMap(directoriesOf));
     this.#skipped.sort();
     if (this.#problems.length > 0) {
-      throw new UsageError(`nothing was written:\n  ${listed(this.#problems, '\n  ')}`);
+      throw new UsageError(`nothing was written:\n  ${shortList(this.#problems, '\n  ')}`);
     }
   }
 
@@ -63,8 +63,8 @@ export class Directory implements Target {
 
   async *pairs(): AsyncGenerator<TargetPair, void, undefined> {
     const files = [...this.#files];
-    for (let at = 0; at < files.length; at += filesReadTogether) {
-      const paths = files.slice(at, at + filesReadTogether);
+    for (let at = 0; at < files.length; at += concurrentReads) {
+      const paths = files.slice(at, at + concurrentReads);
       const values = await Promise.all(paths.map((path) => this.#read(path)));
       for (const [index, value] of values.entries()) {
         const path = paths[index] ?? '';

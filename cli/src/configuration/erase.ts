@@ -1,19 +1,19 @@
 import type { Client, KeyHistory, Selector } from '@lockstep/client';
 import {
-  counted,
+  pluralize,
   exitCodes,
-  isAffirmed,
+  askYesNo,
   printable,
   printableText,
   UsageError,
-  verb,
+  defineCommand,
   withClient,
 } from '../shell/index.ts';
 
 /** The members archive an hour of history, and then write a whole snapshot. */
 const workMsMax = 300_000;
 
-export const erase = verb({
+export const erase = defineCommand({
   usage: 'erase <key>',
   summary: "permanently erase a key's previous values",
   description:
@@ -46,7 +46,7 @@ lockstep erase app/password --yes`,
         throw new UsageError(
           'nothing was erased: erasing cannot be undone, so add --yes to confirm',
         );
-      if (!(await isAffirmed(io, `Permanently erase the previous values of ${what}?`)))
+      if (!(await askYesNo(io, `Permanently erase the previous values of ${what}?`)))
         return exitCodes.refused;
     }
     const { KeyHistory } = await import('@lockstep/client');
@@ -64,7 +64,7 @@ lockstep erase app/password --yes`,
         .catch(explain);
       const { count } = await client.range(selector, { countOnly: true });
       const pending = await uncleanMembers(client, index);
-      const stays = count === 0 ? '' : `; kept the current value of ${counted(count, 'key')}`;
+      const stays = count === 0 ? '' : `; kept the current value of ${pluralize(count, 'key')}`;
       const answer = {
         json: { header, pending },
         text: `erased the previous values of ${what}${stays}\n`,

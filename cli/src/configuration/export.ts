@@ -1,8 +1,8 @@
 import { documentFormats, formatOf } from '@lockstep/editing/formats';
-import { UsageError, verb } from '../shell/index.ts';
+import { UsageError, defineCommand } from '../shell/index.ts';
 import { envChoices, envOptions } from './env-options.ts';
 
-export const exportVerb = verb({
+export const exportCommand = defineCommand({
   usage: 'export <prefix> [file]',
   summary: 'export keys to a JSON, YAML or .env file',
   description:

@@ -1,8 +1,8 @@
 import type { ChangesReply } from '@lockstep/client';
-import { exitCodes, shellWord, show, verb, wholeNumber, withClient } from '../shell/index.ts';
+import { exitCodes, shellWord, show, defineCommand, wholeNumber, withClient } from '../shell/index.ts';
 import { revertOperands } from './apply-options.ts';
 
-export const history = verb({
+export const history = defineCommand({
   usage: 'history <key>',
   summary: "show a key's change history",
   description: 'Prints the changes to a key, newest first, with the old and new values.',

@@ -2,7 +2,7 @@ import { createReadStream } from 'node:fs';
 import type { Client } from '@lockstep/client';
 import { DocumentError, folderPrefix, foldersAbove } from '@lockstep/client/internal';
 import { noLease } from '@lockstep/client/protocol';
-import { type Comparison, listed, roomAt, withValues } from '@lockstep/editing';
+import { type Comparison, shortList, readLimits, withValues } from '@lockstep/editing';
 import type { DocumentFormat } from '@lockstep/editing/formats';
 import { DocumentFile, fileBytesMax } from '@lockstep/editing/read';
 import {
@@ -16,7 +16,7 @@ import {
 import { apply } from './apply.ts';
 import type { ApplyOptions } from './apply-options.ts';
 import { Directory, type DirectoryOptions } from './directory.ts';
-import { changeBoth, isViolation, requireSchemas, schemaToSet } from './schema.ts';
+import { changeBothHint, isViolation, requireSchemas, schemaToSet } from './schema.ts';
 
 interface Source {
   readonly path: string;
@@ -78,7 +78,7 @@ export async function importDocument(
   return apply(context, options, async (client, note) =>
     withSchema(client, source, await document.comparison(client, deletes, note).catch(refuse)),
   ).catch((error: unknown) => {
-    if (source.schema === undefined && isViolation(error)) warn(context.io, changeBoth);
+    if (source.schema === undefined && isViolation(error)) warn(context.io, changeBothHint);
     throw error;
   });
 }
@@ -107,10 +107,10 @@ export async function importDirectory(
   const { path, deletes } = source;
   const prefix = folderPrefix(source.prefix);
   return apply(context, options, async (client, note) => {
-    const directory = new Directory(path, prefix, { ...reading, room: await roomAt(client) });
+    const directory = new Directory(path, prefix, { ...reading, room: await readLimits(client) });
     if (directory.skipped.length > 0) {
       const names = directory.skipped.map(printableText);
-      warn(context.io, `skipped ${listed(names, ', ')}`);
+      warn(context.io, `skipped ${shortList(names, ', ')}`);
     }
     if (deletes && directory.fileCount === 0) {
       throw deletesAll(path, 'files');

@@ -1,13 +1,13 @@
 import { statSync } from 'node:fs';
 import type { shapeName as storedName } from '@lockstep/client/internal';
 import { documentFormats, formatOf } from '@lockstep/editing/formats';
-import { printableText, UsageError, verb } from '../shell/index.ts';
+import { printableText, UsageError, defineCommand } from '../shell/index.ts';
 import { applyOptions, checkApplyOptions, guardHelp } from './apply-options.ts';
 
 /** A type-checked copy, so that startup doesn't have to load the client. */
 const shapeName: typeof storedName = '.lockstep-document';
 
-export const importVerb = verb({
+export const importCommand = defineCommand({
   usage: 'import <path> <prefix>',
   summary: 'import a file or directory as keys',
   description:

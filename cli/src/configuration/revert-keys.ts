@@ -1,13 +1,13 @@
 import { type Client, DeniedError, KeyHistory, type WatchEvent } from '@lockstep/client';
 import { folderPrefix, foldersAbove } from '@lockstep/client/internal';
 import { schemaKeyStart } from '@lockstep/client/protocol';
-import { type Comparison, keyIn, listed, type Range } from '@lockstep/editing';
+import { type Comparison, keyIn, shortList, type Range } from '@lockstep/editing';
 import { ForgottenError, revertComparison } from '@lockstep/editing/moves';
 import { type Context, printable, printableText, withClient } from '../shell/index.ts';
 import { apply } from './apply.ts';
 import { type ApplyOptions, revertOperands } from './apply-options.ts';
 
-export interface Past {
+export interface RevertPoint {
   /** The revision or the time to return to. */
   readonly moment: number | Date;
   /** With --change, the last revision to undo. */
@@ -21,7 +21,7 @@ type Note = (sentence: string) => void;
 export async function revertKeys(
   context: Context,
   given: string,
-  request: Past & { readonly exact: boolean; readonly isPartial: boolean },
+  request: RevertPoint & { readonly exact: boolean; readonly isPartial: boolean },
   options: ApplyOptions,
 ): Promise<number> {
   const { moment, until, isOwn, exact, isPartial } = request;
@@ -49,7 +49,7 @@ export async function revertKeys(
         `${error.message}\nTo revert only the keys whose history is still available, add --partial.`,
       );
     if (isViolation(error) && until === undefined && !exact) {
-      const advice = withClient(context, (client) => withSchema(client, given, moment));
+      const advice = withClient(context, (client) => schemaRevertHint(client, given, moment));
       error.message += await advice.catch(() => '');
     }
     throw error;
@@ -61,7 +61,7 @@ function isViolation(error: unknown): error is Error {
 }
 
 /** Returns how to reset the schemas that have changed since the moment, together with their values; otherwise ''. */
-async function withSchema(client: Client, given: string, moment: number | Date): Promise<string> {
+async function schemaRevertHint(client: Client, given: string, moment: number | Date): Promise<string> {
   const revisionsSince = async (range: Range): Promise<number[]> => {
     const options = { keysOnly: true, limit: 100_000 };
     const { events } = await new KeyHistory(client).changes(range, options).catch((error) => {
@@ -117,7 +117,7 @@ async function rangeOf(
     names.push(...kvs.map(({ keyBytes }) => printable(keyBytes)));
   }
   if (names.length > 0)
-    note(`skipping keys outside the folder ${printableText(prefix)}: ${listed(names, ', ')}`);
+    note(`skipping keys outside the folder ${printableText(prefix)}: ${shortList(names, ', ')}`);
   return { prefix };
 }
 

@@ -1,9 +1,9 @@
-import { UsageError, verb, wholeNumber } from '../shell/index.ts';
+import { UsageError, defineCommand, wholeNumber } from '../shell/index.ts';
 import { applyOptions, checkApplyOptions, guardHelp } from './apply-options.ts';
 import { pastTime } from './moment.ts';
-import type { Past } from './revert-keys.ts';
+import type { RevertPoint } from './revert-keys.ts';
 
-export const revert = verb({
+export const revert = defineCommand({
   usage: 'revert <prefix>',
   summary: 'revert keys to an earlier revision',
   description:
@@ -42,7 +42,7 @@ lockstep revert config/ --rev 1 --yes
 lockstep revert config/ --at 2h --dry-run`,
   async run(context, { prefix, rev, at, change, exact = false, partial = false, ...options }) {
     checkApplyOptions(options);
-    const past = pastOf(rev, at, change);
+    const past = revertPointOf(rev, at, change);
     if (prefix === '' && change === undefined && options.yes === true && options.allKeys !== true)
       throw new UsageError(
         'the prefix is empty, so every key in the store would be reverted; if that is what you want, add --all-keys',
@@ -52,7 +52,7 @@ lockstep revert config/ --at 2h --dry-run`,
   },
 });
 
-function pastOf(rev: string | undefined, at: string | undefined, change: string | undefined): Past {
+function revertPointOf(rev: string | undefined, at: string | undefined, change: string | undefined): RevertPoint {
   if ([rev, at, change].filter((one) => one !== undefined).length !== 1) {
     throw new UsageError('specify exactly one of --rev, --at or --change');
   }

@@ -3,9 +3,9 @@ import {
   group,
   printable,
   printableText,
-  readGivenFile,
+  readFileArgument,
   UsageError,
-  verb,
+  defineCommand,
   warn,
   withClient,
 } from '../shell/index.ts';
@@ -20,7 +20,7 @@ export const schema = group({
     'Manages JSON Schemas. Members reject any write that would leave the keys under a prefix in ' +
     'violation of its schema.',
   verbs: [
-    verb({
+    defineCommand({
       usage: 'set <prefix> <file>',
       summary: 'set the schema for a prefix',
       description:
@@ -50,7 +50,7 @@ lockstep put flags/search true`,
         const set = async (client: Client): Promise<PutReply> => {
           await requireSchemas(client);
           return client.put(key, text).catch((error: unknown) => {
-            if (isViolation(error)) warn(context.io, changeBoth);
+            if (isViolation(error)) warn(context.io, changeBothHint);
             throw error;
           });
         };
@@ -61,20 +61,20 @@ lockstep put flags/search true`,
         };
       },
     }),
-    verb({
+    defineCommand({
       usage: 'get <prefix>',
       summary: 'print the schema for a prefix',
       description: 'Prints the JSON Schema for a prefix. Exits with 1 if there is none.',
       examples: `
 lockstep schema get flags/`,
       async run(context, { prefix: given }) {
-        const { prefix, key } = await placeOf(given);
+        const { prefix, key } = await schemaLocationOf(given);
         const kv = await withClient(context, (client) => client.get(key));
         if (kv === undefined) throw noSchema(prefix);
         return { text: [withEscapes(kv.value.trimEnd())] };
       },
     }),
-    verb({
+    defineCommand({
       usage: 'list',
       summary: 'list the prefixes that have a schema',
       description: 'Prints the prefixes that have a JSON Schema.',
@@ -90,14 +90,14 @@ lockstep schema get flags/`,
         };
       },
     }),
-    verb({
+    defineCommand({
       usage: 'delete <prefix>',
       summary: 'delete the schema for a prefix',
       description: 'Deletes the JSON Schema for a prefix. The keys themselves are not affected.',
       examples: `
 lockstep schema delete flags/`,
       async run(context, { prefix: given }) {
-        const { prefix, key } = await placeOf(given);
+        const { prefix, key } = await schemaLocationOf(given);
         const { header, deleted } = await withClient(context, (client) => client.delete(key), {
           exactlyOnce: true,
         });
@@ -108,7 +108,7 @@ lockstep schema delete flags/`,
   ],
 });
 
-export const changeBoth =
+export const changeBothHint =
   'to change a schema and its values in one step: lockstep import FILE PREFIX --schema SCHEMA';
 
 export function isViolation(error: unknown): boolean {
@@ -119,9 +119,9 @@ export async function schemaToSet(
   given: string,
   file: string,
 ): Promise<{ prefix: string; key: string; text: string }> {
-  const place = await placeOf(given);
+  const place = await schemaLocationOf(given);
   const { schemaText } = await import('@lockstep/editing/schema');
-  return { ...place, text: schemaText(await readGivenFile(file), place.prefix) };
+  return { ...place, text: schemaText(await readFileArgument(file), place.prefix) };
 }
 
 /** @throws Error if the store does not enforce schemas. */
@@ -135,7 +135,7 @@ export async function requireSchemas(client: Client): Promise<void> {
 }
 
 /** Returns the folder, and the key of its schema. */
-async function placeOf(given: string): Promise<{ prefix: string; key: string }> {
+async function schemaLocationOf(given: string): Promise<{ prefix: string; key: string }> {
   if (given === '') throw new UsageError('a schema requires a prefix, such as config/');
   const { schemaKeyStart } = await import('@lockstep/client/protocol');
   const { folderPrefix } = await import('@lockstep/client/internal');

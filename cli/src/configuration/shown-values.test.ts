@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { changedLines, shown } from './shown-values.ts';
+import { changedLines, formatValue } from './shown-values.ts';
 
 const text = (lines: readonly string[]): Buffer =>
   Buffer.from(lines.map((one) => `${one}\n`).join(''));
 const many = Array.from({ length: 40 }, (_, at) => `option${at}: ${at}`);
 
 test('a short text is shown with escapes, other values by size', () => {
-  assert.equal(shown(Buffer.from('a\x1b[1m\n')), 'a\\x1b[1m\\n');
-  assert.equal(shown(Buffer.from('')), '(empty)');
-  assert.equal(shown(Buffer.from([0xff])), '(1 byte)');
-  assert.equal(shown(text(many)), `(${text(many).length} bytes)`);
+  assert.equal(formatValue(Buffer.from('a\x1b[1m\n')), 'a\\x1b[1m\\n');
+  assert.equal(formatValue(Buffer.from('')), '(empty)');
+  assert.equal(formatValue(Buffer.from([0xff])), '(1 byte)');
+  assert.equal(formatValue(text(many)), `(${text(many).length} bytes)`);
 });
 
 test('a change of a longer text is shown by its lines', () => {

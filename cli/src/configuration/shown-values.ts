@@ -49,8 +49,8 @@ export function valueRows(
       (row.startsWith('-') ? red : row.startsWith('+') ? green : String)(`    ${row}`),
     );
   const lines = hasBoth ? changedLines(before, after) : undefined;
-  const removed = lines?.removed ?? (before === undefined ? [] : [shown(before)]);
-  const added = lines?.added ?? (after === undefined ? [] : [shown(after)]);
+  const removed = lines?.removed ?? (before === undefined ? [] : [formatValue(before)]);
+  const added = lines?.added ?? (after === undefined ? [] : [formatValue(after)]);
   return [
     ...(lines === undefined ? [] : [`    line ${lines.first}:`]),
     ...removed.map((text) => red(`    - ${text}`)),
@@ -59,7 +59,7 @@ export function valueRows(
 }
 
 /** Returns a short text with control characters escaped, and the size of any other value. */
-export function shown(value: Uint8Array): string {
+export function formatValue(value: Uint8Array): string {
   if (value.length === 0) return '(empty)';
   return shortText(value) ?? `(${value.length} ${value.length === 1 ? 'byte' : 'bytes'})`;
 }
@@ -91,7 +91,7 @@ export function changedLines(before: Uint8Array, after: Uint8Array): ChangedLine
  */
 export function changedItems(before: Uint8Array, after: Uint8Array): string[] | undefined {
   if (shortText(before) !== undefined && shortText(after) !== undefined) return undefined;
-  const [old, recent] = [before, after].map(parsed);
+  const [old, recent] = [before, after].map(parseNested);
   if (old === undefined || recent === undefined) return undefined;
   const rows = [...itemRows(old, recent, '')];
   const rest = rows.length - changedItemsMax;
@@ -100,7 +100,7 @@ export function changedItems(before: Uint8Array, after: Uint8Array): string[] | 
     : [...rows.slice(0, changedItemsMax), ...(rest > 0 ? [`and ${rest} more`] : [])];
 }
 
-function parsed(value: Uint8Array): object | undefined {
+function parseNested(value: Uint8Array): object | undefined {
   try {
     const read: unknown = JSON.parse(textOf(value) ?? '');
     // Fails for a value that is nested too deeply to compare.
@@ -116,7 +116,7 @@ function isNested(value: unknown): value is object {
 
 function* itemRows(old: unknown, recent: unknown, path: string): Generator<string> {
   const row = (sign: string, at: string, value: unknown): string =>
-    `${sign} ${printableText(at)} ${shown(Buffer.from(JSON.stringify(value)))}`;
+    `${sign} ${printableText(at)} ${formatValue(Buffer.from(JSON.stringify(value)))}`;
   if (Array.isArray(old) && Array.isArray(recent)) {
     const [was, is] = [old, recent].map((list) => list.map((item) => JSON.stringify(item))) as [
       string[],

@@ -30,7 +30,7 @@ export function campaign(
 ): Promise<number> {
   const { name, times } = request;
   return waitAndHold(context, command, async (client, waiting, wrapper) => {
-    const lock = await elected(context, client, request, waiting);
+    const lock = await untilElected(context, client, request, waiting);
     const leaseEnd = (): string | undefined =>
       lock.endedBy === 'loss' ? reasonOf(lock.lost) : undefined;
     const held = { kind: 'ELECTION', name, lock, leaseEnd } as const;
@@ -40,7 +40,7 @@ export function campaign(
 }
 
 /** If the lease expires during the wait, campaigns again. */
-async function elected(
+async function untilElected(
   context: Context,
   client: Client,
   request: Candidate,

@@ -1,8 +1,8 @@
 import { checkedOperands } from '../locks/acquire-options.ts';
 import { lockTimes } from '../locks/lock-times.ts';
-import { operandsOf, ourIdentity, UsageError, verb, waitTime } from '../shell/index.ts';
+import { operandsOf, ourIdentity, UsageError, defineCommand, waitTime } from '../shell/index.ts';
 
-export const elect = verb({
+export const elect = defineCommand({
   usage: 'elect <name> [value] [command...]',
   shownUsage: '[options] <name> <value> [-- command...]',
   summary: 'run a command as the elected leader, or watch who leads',

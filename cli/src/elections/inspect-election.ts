@@ -1,8 +1,8 @@
 import type { ElectionCandidate, ElectionState } from '@lockstep/election';
 import { holderCell, holderName } from '../locks/holder-name.ts';
-import { printable, verb, withClient } from '../shell/index.ts';
+import { printable, defineCommand, withClient } from '../shell/index.ts';
 
-export const inspectElection = verb({
+export const inspectElection = defineCommand({
   usage: 'election <name>',
   summary: "show an election's leader and candidates",
   description:

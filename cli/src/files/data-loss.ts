@@ -3,15 +3,15 @@
 /**
  * What a folder contains, from least to most. Programs rewrite their leased keys after a data loss.
  */
-export const fillings = ['nothing', 'leased keys', 'settings'] as const;
-export type Filling = (typeof fillings)[number];
+export const contentLevels = ['nothing', 'leased keys', 'settings'] as const;
+export type ContentLevel = (typeof contentLevels)[number];
 
 /** The keys from which files are made. */
 export interface Source {
   /** The cluster ID, followed by the history ID once the store has reported it. */
   readonly history: readonly string[];
   /** The prefix and its defaults. */
-  readonly folders: Readonly<Record<string, Filling>>;
+  readonly folders: Readonly<Record<string, ContentLevel>>;
 }
 
 export function isOtherHistory(before: Source, now: Source): boolean {
@@ -36,7 +36,7 @@ export function hasLostData(
 export function emptiedFolder(before: Source | undefined, now: Source): string | undefined {
   return Object.entries(now.folders).find(
     ([folder, filling]) =>
-      fillings.indexOf(filling) < fillings.indexOf(before?.folders[folder] ?? 'leased keys'),
+      contentLevels.indexOf(filling) < contentLevels.indexOf(before?.folders[folder] ?? 'leased keys'),
   )?.[0];
 }
 

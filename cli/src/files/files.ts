@@ -1,9 +1,9 @@
 import { documentFormats } from '@lockstep/editing/formats';
 import { envChoices, envOptions } from '../configuration/env-options.ts';
 import { hookOptions, hookPolicy } from '../hook/hook-options.ts';
-import { operandsOf, UsageError, verb } from '../shell/index.ts';
+import { operandsOf, UsageError, defineCommand } from '../shell/index.ts';
 
-export const files = verb({
+export const files = defineCommand({
   usage: 'files <prefix> <path> [command...]',
   shownUsage: '[options] <prefix> <path> [-- command...]',
   summary: 'keep files in sync with the keys under a prefix',
@@ -86,8 +86,8 @@ lockstep files config/ app --settle 500ms --retry -- sh -c 'echo reload'`,
     if (!once) context.io.dropUnwritable();
     const mode = modeOf(options.mode);
     const document = format && { format, nested, ...choices };
-    const { keepFiles } = await import('./follow-keys.ts');
-    return keepFiles(context, { prefix, defaults, path, document, mode, once, words, policy });
+    const { syncFiles } = await import('./follow-keys.ts');
+    return syncFiles(context, { prefix, defaults, path, document, mode, once, words, policy });
   },
 });
 

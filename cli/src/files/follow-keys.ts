@@ -18,7 +18,7 @@ import {
   isValue,
   type Layout,
   layeredValues,
-  listed,
+  shortList,
   type NamedValue,
   namedValue,
   typeWarning,
@@ -42,7 +42,7 @@ import {
 } from '../shell/index.ts';
 import {
   emptiedFolder,
-  type Filling,
+  type ContentLevel,
   hasLostData,
   isOtherHistory,
   type Source,
@@ -64,7 +64,7 @@ interface FilesRequest {
   readonly policy: HookPolicy;
 }
 
-interface Job {
+interface SyncJob {
   readonly prefix: string;
   /** The prefix whose values are used for names that the first one does not have. */
   readonly defaults: string | undefined;
@@ -84,18 +84,18 @@ interface Job {
 
 interface Folder {
   readonly prefix: string;
-  readonly filling: Filling;
+  readonly filling: ContentLevel;
   readonly values: readonly NamedValue[];
   /** The shape inherited from parent folders. */
   readonly outer: Shape | undefined;
 }
 
 /** Keeps files in sync with the keys under a prefix. */
-export async function keepFiles(context: Context, request: FilesRequest): Promise<number> {
+export async function syncFiles(context: Context, request: FilesRequest): Promise<number> {
   const { path, document, mode, once, words, policy } = request;
   const prefix = folderPrefix(request.prefix);
   const format = document?.format;
-  const place = format === undefined ? directoryPlace(path) : await filePlace(path);
+  const place = format === undefined ? directoryLocation(path) : await fileLocation(path);
   const { directory, recordName, file } = place;
   const record = await FileRecord.read(directory, recordName, file === undefined ? prefix : '');
   const command = words === undefined ? undefined : new HookCommand(words, context.io);
@@ -103,7 +103,7 @@ export async function keepFiles(context: Context, request: FilesRequest): Promis
   // Document formats need large libraries, which aren't loaded for one file per key.
   const rendering = format === undefined ? undefined : await import('./single-file.ts');
   const defaults = request.defaults === undefined ? undefined : folderPrefix(request.defaults);
-  const job: Job = {
+  const job: SyncJob = {
     prefix,
     defaults,
     once,
@@ -122,7 +122,7 @@ export async function keepFiles(context: Context, request: FilesRequest): Promis
     lacking: ({ files }, present) =>
       format === undefined || rendering === undefined
         ? record.files.filter((name) => !files.has(name))
-        : rendering.lackingNames(present, Buffer.concat([...files.values()]), format),
+        : rendering.missingNames(present, Buffer.concat([...files.values()]), format),
   };
   let stoppedBy: StopSignal | undefined;
   const exitCode = await untilStopped(
@@ -137,19 +137,19 @@ export async function keepFiles(context: Context, request: FilesRequest): Promis
   return once && stoppedBy !== undefined ? signalCode(stoppedBy) : exitCode;
 }
 
-interface FilesPlace {
+interface OutputLocation {
   readonly directory: string;
   readonly recordName: string;
   /** The only file, with --format. */
   readonly file?: string;
 }
 
-function directoryPlace(path: string): FilesPlace {
+function directoryLocation(path: string): OutputLocation {
   return { directory: resolve(path), recordName: `${reservedStart}files.json` };
 }
 
 /** Follows a symbolic link, so that the link stays. */
-async function filePlace(path: string): Promise<FilesPlace> {
+async function fileLocation(path: string): Promise<OutputLocation> {
   const isDirectory = await stat(path).then(
     (stats) => stats.isDirectory(),
     () => path.endsWith('/'),
@@ -170,7 +170,7 @@ async function filePlace(path: string): Promise<FilesPlace> {
 async function follow(
   context: Context,
   client: Client,
-  job: Job,
+  job: SyncJob,
   signal: AbortSignal,
 ): Promise<number> {
   const followed = await openFolders(context, client, job, signal);
@@ -215,7 +215,7 @@ async function follow(
 async function openFolders(
   context: Context,
   client: Client,
-  { prefix, once, defaults, withShapes, file }: Job,
+  { prefix, once, defaults, withShapes, file }: SyncJob,
   signal: AbortSignal,
 ): Promise<FollowedFolders> {
   for (let hasReported = false; ; hasReported = true) {
@@ -246,7 +246,7 @@ async function openFolders(
 }
 
 function folderIn({ cache, formerShapes }: FollowedFolders, prefix: string): Folder {
-  const own = settingsIn(cache, prefix).filter((kv) => !isOfLock(kv));
+  const own = settingsIn(cache, prefix).filter((kv) => !isLockKey(kv));
   const values = own.map((kv) => namedValue(kv, prefix));
   const hasSettings = values.some((one, at) => isValue(one) && own[at]?.lease === noLease);
   const filling = hasSettings ? 'settings' : values.some(isValue) ? 'leased keys' : 'nothing';
@@ -254,7 +254,7 @@ function folderIn({ cache, formerShapes }: FollowedFolders, prefix: string): Fol
 }
 
 /** Returns false for a candidate, and for an entry without a kind: both may hold an address. */
-function isOfLock({ keyBytes, lease }: KeyValue): boolean {
+function isLockKey({ keyBytes, lease }: KeyValue): boolean {
   const last = textOf(keyBytes)?.split('/').at(-1) ?? '';
   const kind = kindInQueueKey(last);
   if (lease === noLease || kind === undefined || kind === 'election') return false;
@@ -292,7 +292,7 @@ interface Progress {
 function lostFolder(
   { client, followed: { cache } }: Store,
   now: Source,
-  { record }: Job,
+  { record }: SyncJob,
   { written }: Progress,
 ): string | undefined {
   const { source, revision } = record;
@@ -307,9 +307,9 @@ function lostFolder(
  * Returns the prefix if it is empty but the file has content from elsewhere, which suggests data
  * loss or a typo.
  */
-function doubtedFolder(
+function suspectEmptyFolder(
   { folders }: Source,
-  { record, prefix }: Job,
+  { record, prefix }: SyncJob,
   present: Buffer,
   { files }: Layout,
 ): string | undefined {
@@ -335,7 +335,7 @@ function lossWarnings(
     file === undefined
       ? 'keeping these files until their keys'
       : `leaving ${file} unchanged until these keys`;
-  const names = printableText(listed(lost, ', '));
+  const names = printableText(shortList(lost, ', '));
   return [`the store has lost its data; ${until} exist again${orDelete}: ${names}`];
 }
 
@@ -344,7 +344,7 @@ interface Store {
   readonly followed: FollowedFolders;
 }
 
-interface Outcome {
+interface SyncResult {
   readonly exitCode: number;
   readonly failures: readonly string[];
   readonly canRetry: boolean;
@@ -354,9 +354,9 @@ interface Outcome {
 async function update(
   context: Context,
   store: Store,
-  job: Job,
+  job: SyncJob,
   progress: Progress,
-): Promise<Outcome> {
+): Promise<SyncResult> {
   const { io } = context;
   const { followed } = store;
   const { cache, hidden } = followed;
@@ -375,7 +375,7 @@ async function update(
   const { files, problems } = layout;
   const emptied =
     file === undefined || present.length > 0 ? lostFolder(store, source, job, progress) : undefined;
-  const empty = emptied ?? (isFirst ? doubtedFolder(source, job, present, layout) : undefined);
+  const empty = emptied ?? (isFirst ? suspectEmptyFolder(source, job, present, layout) : undefined);
   const hasLoss = !isStoreRestored(store.client) && hasLostData(record, source);
   const lost = hasLoss ? job.lacking(layout, present) : [];
   const stays = empty !== undefined || (file !== undefined && lost.length > 0);

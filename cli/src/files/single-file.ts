@@ -36,7 +36,7 @@ export function singleFile(
 }
 
 /** Returns the names that are in the current file but not in the next one. */
-export function lackingNames(present: Buffer, next: Buffer, format: DocumentFormat): string[] {
+export function missingNames(present: Buffer, next: Buffer, format: DocumentFormat): string[] {
   const namesIn = (file: Buffer): string[] =>
     textsIn(documentIn(file, format), '').map(([name]) => name);
   const [before, after] = [namesIn(present), new Set(namesIn(next))];

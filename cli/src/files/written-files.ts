@@ -35,7 +35,7 @@ export interface Update {
   readonly failures: string[];
 }
 
-interface Place {
+interface FileEntry {
   readonly path: string;
   /** Undefined if there is no file. */
   readonly stats: Stats | undefined;
@@ -92,7 +92,7 @@ export class WrittenFiles {
     for (const name of lost) owned.delete(name);
     for (const name of [...owned].filter((one) => !files.has(one))) {
       await attempt('delete', name, async () => {
-        const place = await this.#ownPlace(name);
+        const place = await this.#locateOwned(name);
         if (place !== undefined) {
           await record.change({ needsRun, revision });
           await this.#delete(place);
@@ -101,10 +101,10 @@ export class WrittenFiles {
         owned.delete(name);
       });
     }
-    const changes: (Place & { readonly name: string; readonly content: Uint8Array })[] = [];
+    const changes: (FileEntry & { readonly name: string; readonly content: Uint8Array })[] = [];
     for (const [name, content] of files) {
       await attempt('write', name, async () => {
-        const place = await this.#place(name);
+        const place = await this.#locate(name);
         if (!(await this.#isEqual(place, content))) changes.push({ ...place, name, content });
         if (deletesFiles) owned.add(name);
       });
@@ -134,7 +134,7 @@ export class WrittenFiles {
   }
 
   /** Follows no symbolic link below the directory. @throws OccupiedError */
-  async #place(name: string): Promise<Place> {
+  async #locate(name: string): Promise<FileEntry> {
     const parts = name.split('/');
     for (const at of parts.keys()) {
       const path = this.#at(parts.slice(0, at + 1).join('/'));
@@ -154,9 +154,9 @@ export class WrittenFiles {
   }
 
   /** Locates a file to delete; undefined if it is gone or no longer a file. */
-  async #ownPlace(name: string): Promise<Place | undefined> {
+  async #locateOwned(name: string): Promise<FileEntry | undefined> {
     try {
-      const place = await this.#place(name);
+      const place = await this.#locate(name);
       return place.stats === undefined ? undefined : place;
     } catch (error) {
       if (error instanceof OccupiedError) return undefined;
@@ -164,7 +164,7 @@ export class WrittenFiles {
     }
   }
 
-  async #isEqual({ path, stats }: Place, content: Uint8Array): Promise<boolean> {
+  async #isEqual({ path, stats }: FileEntry, content: Uint8Array): Promise<boolean> {
     if (stats === undefined || stats.size !== content.length) return false;
     if (!(await readFile(path)).equals(content)) return false;
     const { mode } = this.#destination;
@@ -173,7 +173,7 @@ export class WrittenFiles {
   }
 
   /** Also deletes any directories that this leaves empty. */
-  async #delete({ path }: Place): Promise<void> {
+  async #delete({ path }: FileEntry): Promise<void> {
     await unlink(path);
     let directory = dirname(path);
     try {

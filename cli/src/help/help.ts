@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
-import { exitCodes, programOf, UsageError, verb } from '../shell/index.ts';
+import { exitCodes, programOf, UsageError, defineCommand } from '../shell/index.ts';
 import { topics } from './topics.ts';
 import { validCommands } from './verb-lists.ts';
 
-export const helpVerbs = [
-  verb({
+export const helpCommands = [
+  defineCommand({
     usage: 'completion <shell>',
     summary: 'print a completion script for your shell',
     connects: false,
@@ -26,7 +26,7 @@ lockstep completion fish > ~/.config/fish/completions/lockstep.fish`,
       return { text: completionScript(programOf(command), shell) };
     },
   }),
-  verb({
+  defineCommand({
     usage: 'help [topic...]',
     summary: 'show help for a command or topic',
     connects: false,

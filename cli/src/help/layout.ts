@@ -8,17 +8,17 @@ export const helpLayout: HelpConfiguration = {
   formatHelp: (command, help) =>
     command.commands.length === 0
       ? Help.prototype.formatHelp.call(help, command, help)
-      : listOfVerbs(command, help),
+      : listOfCommands(command, help),
 };
 
 type Row = readonly [term: string, description: string];
 
 /** Returns the help for `lockstep` or a command group, with the commands before the options. */
-function listOfVerbs(command: Command, help: Help): string {
+function listOfCommands(command: Command, help: Help): string {
   const sections =
     command.parent === null ? firstSections(command) : groupSections(help.visibleCommands(command));
-  const verbRow = (verb: Command): Row => [termOf(verb), help.subcommandDescription(verb)];
-  const verbWidth = widthOf([...sections.values()].flat().map(verbRow));
+  const commandRow = (subcommand: Command): Row => [termOf(subcommand), help.subcommandDescription(subcommand)];
+  const commandWidth = widthOf([...sections.values()].flat().map(commandRow));
   const options = command.options
     .filter(({ hidden }) => !hidden)
     .map((option): Row => [option.flags, descriptionOf(option)]);
@@ -29,7 +29,7 @@ function listOfVerbs(command: Command, help: Help): string {
   return [
     `Usage: ${help.commandUsage(command)}\n`,
     `${help.boxWrap(command.description(), help.helpWidth ?? 80)}\n`,
-    ...[...sections].flatMap(([heading, verbs]) => list(heading, verbs.map(verbRow), verbWidth)),
+    ...[...sections].flatMap(([heading, subcommands]) => list(heading, subcommands.map(commandRow), commandWidth)),
     ...list('Global options:', options, widthOf(options)),
   ].join('\n');
 }
@@ -38,8 +38,8 @@ function widthOf(rows: readonly Row[]): number {
   return Math.max(...rows.map(([term]) => term.length));
 }
 
-function termOf(verb: Command): string {
-  return [verb.name(), ...verb.registeredArguments.map(placeholderOf)].join(' ');
+function termOf(subcommand: Command): string {
+  return [subcommand.name(), ...subcommand.registeredArguments.map(placeholderOf)].join(' ');
 }
 
 function placeholderOf(argument: Argument): string {

@@ -1,7 +1,7 @@
 /** Selects and groups commands for the help, the "commands" topic and error messages. */
 
 import type { Command } from 'commander';
-import { pathOf, placeOf } from '../shell/index.ts';
+import { pathOf, placementOf } from '../shell/index.ts';
 
 /** Commands by heading, in help order. */
 export type Sections = ReadonlyMap<string, readonly Command[]>;
@@ -15,75 +15,75 @@ export function firstSections(program: Command): Sections {
 }
 
 /** Returns all commands in a group such as `reboot`. */
-export function groupSections(verbs: readonly Command[]): Sections {
-  return sectionsBy(inOrder(verbs), (verb) => {
-    if (isFirst(verb)) return firstHeading;
-    return isExtra(verb) ? extrasHeading : headingOf(verb);
+export function groupSections(commands: readonly Command[]): Sections {
+  return sectionsBy(inOrder(commands), (command) => {
+    if (isFirst(command)) return firstHeading;
+    return isExtra(command) ? extrasHeading : headingOf(command);
   });
 }
 
 /** Returns every leaf command, such as `put` and `lease grant`. */
 export function allSections(program: Command): Sections {
-  const verbs = program.commands.flatMap(leavesOf);
-  return sectionsBy(extrasLast(verbs), (verb) =>
-    isExtra(verb) ? extrasHeading : headingOf(outermost(verb)),
+  const commands = program.commands.flatMap(leavesOf);
+  return sectionsBy(extrasLast(commands), (command) =>
+    isExtra(command) ? extrasHeading : headingOf(outermost(command)),
   );
 }
 
 export function commandsTopic(program: Command): string {
   const sections = [...allSections(program)];
-  const nameOf = (verb: Command): string => pathOf(verb).join(' ');
-  const names = sections.flatMap(([, verbs]) => verbs.map(nameOf));
+  const nameOf = (command: Command): string => pathOf(command).join(' ');
+  const names = sections.flatMap(([, commands]) => commands.map(nameOf));
   const width = Math.max(...names.map((name) => name.length));
-  const rowOf = (verb: Command): string => `  ${nameOf(verb).padEnd(width)}  ${verb.summary()}\n`;
+  const rowOf = (command: Command): string => `  ${nameOf(command).padEnd(width)}  ${command.summary()}\n`;
   return [
     'All lockstep commands. Each has its own help, for example "lockstep reboot init --help".\n',
-    ...sections.map(([heading, verbs]) => `${heading}\n${verbs.map(rowOf).join('')}`),
+    ...sections.map(([heading, commands]) => `${heading}\n${commands.map(rowOf).join('')}`),
     'Put "--" before a key or value that starts with "-": lockstep put -- -key -value\n',
   ].join('\n');
 }
 
 /** Lists the subcommands for an error message, truncating a long list. */
 export function validCommands({ commands }: Command): string {
-  const names = (verbs: readonly Command[]): string => verbs.map((one) => one.name()).join(', ');
+  const names = (commands: readonly Command[]): string => commands.map((one) => one.name()).join(', ');
   const first = commands.filter(isFirst);
   return first.length === 0
     ? `valid commands are ${names(commands)}`
     : `common commands are ${names(first)}\n  "lockstep help commands" lists all of them`;
 }
 
-function isFirst(verb: Command): boolean {
-  return placeOf(verb) === 'first';
+function isFirst(command: Command): boolean {
+  return placementOf(command) === 'first';
 }
 
-function isExtra(verb: Command): boolean {
-  return placeOf(verb) === 'extras' || (verb.parent !== null && isExtra(verb.parent));
+function isExtra(command: Command): boolean {
+  return placementOf(command) === 'extras' || (command.parent !== null && isExtra(command.parent));
 }
 
-function headingOf(verb: Command): string {
-  return verb.helpGroup() || 'Commands:';
+function headingOf(command: Command): string {
+  return command.helpGroup() || 'Commands:';
 }
 
 /** Returns `reboot` for `reboot groups set`. */
-function outermost(verb: Command): Command {
-  return verb.parent?.parent ? outermost(verb.parent) : verb;
+function outermost(command: Command): Command {
+  return command.parent?.parent ? outermost(command.parent) : command;
 }
 
-function leavesOf(verb: Command): Command[] {
-  return verb.commands.length === 0 ? [verb] : inOrder(verb.commands).flatMap(leavesOf);
+function leavesOf(command: Command): Command[] {
+  return command.commands.length === 0 ? [command] : inOrder(command.commands).flatMap(leavesOf);
 }
 
-function inOrder(verbs: readonly Command[]): Command[] {
-  return extrasLast(verbs).toSorted((a, b) => Number(isFirst(b)) - Number(isFirst(a)));
+function inOrder(commands: readonly Command[]): Command[] {
+  return extrasLast(commands).toSorted((a, b) => Number(isFirst(b)) - Number(isFirst(a)));
 }
 
-function extrasLast(verbs: readonly Command[]): Command[] {
-  return verbs.toSorted((a, b) => Number(isExtra(a)) - Number(isExtra(b)));
+function extrasLast(commands: readonly Command[]): Command[] {
+  return commands.toSorted((a, b) => Number(isExtra(a)) - Number(isExtra(b)));
 }
 
-function sectionsBy(verbs: readonly Command[], heading: (verb: Command) => string): Sections {
+function sectionsBy(commands: readonly Command[], heading: (command: Command) => string): Sections {
   const sections = new Map<string, Command[]>();
-  for (const verb of verbs)
-    sections.set(heading(verb), [...(sections.get(heading(verb)) ?? []), verb]);
+  for (const command of commands)
+    sections.set(heading(command), [...(sections.get(heading(command)) ?? []), command]);
   return sections;
 }

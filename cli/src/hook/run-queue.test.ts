@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Run, RunQueue } from './run-queue.ts';
 
-const atOnce = { settleMs: 0, retries: true };
+const noDelay = { settleMs: 0, retries: true };
 
 test('RunQueue returns the latest item of each key, in the order of their first changes', async () => {
-  const queue = new RunQueue<string>(atOnce);
+  const queue = new RunQueue<string>(noDelay);
   for (const [key, item] of ['a1', 'b1', 'a2', 'c1'].entries()) {
     await queue.add(item.slice(0, 1), `${item} ${key}`);
   }
@@ -42,7 +42,7 @@ test("RunQueue returns an item even while changes keep arriving", async () => {
 });
 
 test('RunQueue repeats a failed run with growing waits, or the newer item of the key', async () => {
-  const queue = new RunQueue<string>(atOnce);
+  const queue = new RunQueue<string>(noDelay);
   await queue.add('a', 'old');
   const first = await queue.take();
   assert.ok(first !== undefined);
@@ -65,7 +65,7 @@ test('RunQueue repeats a failed run with growing waits, or the newer item of the
 
 test("a full RunQueue drops failed runs, and otherwise waits for space", async () => {
   const dropped: string[] = [];
-  const queue = new RunQueue<string>(atOnce, (item) => dropped.push(item));
+  const queue = new RunQueue<string>(noDelay, (item) => dropped.push(item));
   const large = 5 * 1024 * 1024;
   await queue.add('a', 'failing', large);
   const first = await queue.take();

@@ -18,14 +18,14 @@ export function listAnswer(jobs: readonly JobStatus[], prefix: string): Answer {
   const named = jobs.filter(({ name }) => name === prefix);
   const linesOf = (job: JobStatus): string[] => [
     printableText(job.name),
-    ...[...sentences(job), ...(named.includes(job) ? details(job) : [])].map((line) => `  ${line}`),
+    ...[...jobLines(job), ...(named.includes(job) ? details(job) : [])].map((line) => `  ${line}`),
   ];
   return {
     json: jobs.map(reply),
     text: () => (jobs.length === 0 ? [nothing(prefix)] : jobs.flatMap(linesOf)),
     table: () => [
       { head, rows: jobs.map(row) },
-      ...jobs.flatMap((job) => unsaidProblems(job).map((problem) => problemLine(job, problem))),
+      ...jobs.flatMap((job) => remainingProblems(job).map((problem) => problemLine(job, problem))),
       ...named.flatMap(({ schedule, history }) => [
         scheduleLine(schedule),
         ...(history ? [{ head: historyHead, rows: history.map(historyRow) }] : []),
@@ -61,7 +61,7 @@ function problemLine({ name }: JobStatus, { summary, detail }: JobProblem): stri
 }
 
 /** Returns the problems that the next run, the last run and the leader do not show. */
-function unsaidProblems(job: JobStatus): readonly JobProblem[] {
+function remainingProblems(job: JobStatus): readonly JobProblem[] {
   const said = ['late', 'no-process', job.lastRun?.state];
   return jobProblems(job).filter(({ kind }) => !said.includes(kind));
 }
@@ -103,7 +103,7 @@ function leaderOf({ leader, schedule }: JobStatus): string | undefined {
     : leader && holderName(leader);
 }
 
-function sentences(job: JobStatus): string[] {
+function jobLines(job: JobStatus): string[] {
   const { lastRun, lastMissedAt, pause, blockedBy } = job;
   const run =
     lastRun === undefined
@@ -116,7 +116,7 @@ function sentences(job: JobStatus): string[] {
     lastMissedAt && `last missed: ${lastMissedAt.toISOString()}`,
     `leader: ${leaderOf(job) ?? 'none, so no runs will start'}`,
     blockedBy && `blocked: ${printableText(claimText(blockedBy))}`,
-    ...unsaidProblems(job).map((problem) => `needs attention: ${problemLine(job, problem)}`),
+    ...remainingProblems(job).map((problem) => `needs attention: ${problemLine(job, problem)}`),
   ];
   return lines.filter((line) => line !== undefined);
 }

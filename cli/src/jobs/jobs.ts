@@ -5,13 +5,13 @@ import {
   type Context,
   printableText,
   UsageError,
-  verb,
+  defineCommand,
   warn,
   withClient,
 } from '../shell/index.ts';
 
 // Not a command group, because "run" on its own is a prefix, as in 1.0.
-export const jobs = verb({
+export const jobs = defineCommand({
   usage: 'jobs [prefix] [name]',
   shownUsage: '[options] [prefix | run NAME | pause NAME | resume NAME | remove NAME]',
   summary: 'list, check, run, pause and remove scheduled jobs',
@@ -38,7 +38,7 @@ lockstep jobs mail/ --output table`,
     return {
       prefix,
       check,
-      order: name === undefined ? undefined : { name, give: orderOf(prefix) },
+      order: name === undefined ? undefined : { name, give: jobActionOf(prefix) },
     };
   },
   table: { except: ({ prefix, order }, name) => order && `"${name} ${prefix}"` },
@@ -53,14 +53,14 @@ lockstep jobs mail/ --output table`,
   },
 });
 
-interface Outcome {
+interface ActionResult {
   readonly line: string;
   readonly facts: object;
 }
 
-type Order = (client: Client, name: string, context: Context) => Promise<Outcome>;
+type JobAction = (client: Client, name: string, context: Context) => Promise<ActionResult>;
 
-const orders: Readonly<Record<string, Order>> = {
+const jobActions: Readonly<Record<string, JobAction>> = {
   async run(client, name) {
     const { DeadlineError } = await import('@lockstep/client');
     const { inspectJob, runJobNow } = await import('@lockstep/election');
@@ -111,8 +111,8 @@ async function refuseCommand(client: Client, name: string, order: string): Promi
   );
 }
 
-function orderOf(word: string): Order {
-  const order = Object.hasOwn(orders, word) ? orders[word] : undefined;
+function jobActionOf(word: string): JobAction {
+  const order = Object.hasOwn(jobActions, word) ? jobActions[word] : undefined;
   if (order !== undefined) return order;
   throw new UsageError(
     `unknown action "${printableText(word)}": expected run, pause, resume or remove; to list jobs, pass a single prefix`,
@@ -124,7 +124,7 @@ async function list(context: Context, prefix: string, check: boolean): Promise<A
   const { checkAnswer, listAnswer } = await import('./job-texts.ts');
   if (check) return checkAnswer(found, prefix);
   const isUnmatched = found.length === 0 && prefix !== '';
-  const hint = Object.hasOwn(orders, prefix)
+  const hint = Object.hasOwn(jobActions, prefix)
     ? `to ${prefix} a job, specify its name`
     : 'to list all jobs, run: lockstep jobs';
   return {

@@ -2,19 +2,19 @@ import type { Client, RangeReply, WatchSelector } from '@lockstep/client';
 import {
   exitCodes,
   type Io,
-  isAffirmed,
+  askYesNo,
   printable,
-  verb,
+  defineCommand,
   warn,
   withClient,
 } from '../shell/index.ts';
 import { delOptions } from './key-options.ts';
-import { deleted, notesOfOmission } from './reply-lines.ts';
-import { notesOfNoKeys, selection } from './selection.ts';
+import { deleteLines, omissionNotes } from './reply-lines.ts';
+import { noMatchNotes, selection } from './selection.ts';
 
 const shownKeysMax = 20;
 
-export const del = verb({
+export const del = defineCommand({
   usage: 'del <key> [range_end]',
   summary: 'delete keys',
   place: 'first',
@@ -39,8 +39,8 @@ lockstep del config/ --prefix --prev-kv`,
         return exitCodes.refused;
       }
       const reply = await client.delete(selector, { prevKv });
-      const notes = reply.deleted === 0 ? notesOfNoKeys(io, selector) : notesOfOmission([reply]);
-      return { json: reply, text: () => deleted(reply), notes };
+      const notes = reply.deleted === 0 ? noMatchNotes(io, selector) : omissionNotes([reply]);
+      return { json: reply, text: () => deleteLines(reply), notes };
     });
   },
 });
@@ -54,12 +54,12 @@ async function isConfirmed(io: Io, client: Client, selector: WatchSelector): Pro
     const { DeniedError } = await import('@lockstep/client');
     // A user may have permission to write keys, but not to read them.
     if (!(error instanceof DeniedError)) throw error;
-    return isAffirmed(io, `Delete all keys ${what}?`);
+    return askYesNo(io, `Delete all keys ${what}?`);
   }
   const { kvs, count } = listed;
   if (count === 0) return true;
   const rows = kvs.map(({ keyBytes }) => `  ${printable(keyBytes)}`);
   if (count > kvs.length) rows.push(`  and ${count - kvs.length} more`);
   warn(io, [`this will delete all keys ${what}:`, ...rows].join('\n'));
-  return isAffirmed(io, count === 1 ? 'Delete this key?' : `Delete these ${count} keys?`);
+  return askYesNo(io, count === 1 ? 'Delete this key?' : `Delete these ${count} keys?`);
 }

@@ -32,9 +32,9 @@ export function eventEnvironment(
     LOCKSTEP_VERSION: String(kv.version),
     LOCKSTEP_LEASE: kv.lease,
     ETCD_WATCH_EVENT_TYPE: `"${type.toUpperCase()}"`,
-    ETCD_WATCH_KEY: fitting(goQuoted(keyBytes)),
+    ETCD_WATCH_KEY: ifSmallEnough(goQuoted(keyBytes)),
     ETCD_WATCH_VALUE:
-      valueBytes.length > variableBytesMax ? undefined : fitting(goQuoted(valueBytes)),
+      valueBytes.length > variableBytesMax ? undefined : ifSmallEnough(goQuoted(valueBytes)),
     ETCD_WATCH_REVISION: String(revision),
   };
   const inherited = Object.entries(base).filter(([name]) => !eventVariables.test(name));
@@ -59,6 +59,6 @@ function textVariable(bytes: Uint8Array): string | undefined {
   return textOf(bytes);
 }
 
-function fitting(text: string): string | undefined {
+function ifSmallEnough(text: string): string | undefined {
   return Buffer.byteLength(text) > variableBytesMax ? undefined : text;
 }

@@ -8,16 +8,16 @@ import {
   type Table,
   UsageError,
   untilStopped,
-  verb,
+  defineCommand,
   warn,
   withClient,
 } from '../shell/index.ts';
 import { type GetOptions, getOptions, rangeOptions } from './key-options.ts';
-import { found } from './reply-lines.ts';
-import { notesOfNoKeys, selection } from './selection.ts';
+import { getLines } from './reply-lines.ts';
+import { noMatchNotes, selection } from './selection.ts';
 import { printEvents } from './watch.ts';
 
-export const get = verb({
+export const get = defineCommand({
   usage: 'get <key> [range_end]',
   summary: 'read keys',
   place: 'first',
@@ -95,9 +95,9 @@ async function printRange(
     const isEmpty = reply.count === 0 && options.countOnly !== true;
     await show(context, {
       json: reply,
-      text: () => found(reply, options),
+      text: () => getLines(reply, options),
       table: () => foundTable(reply, options),
-      notes: isEmpty ? notesOfNoKeys(context.io, selector) : [],
+      notes: isEmpty ? noMatchNotes(context.io, selector) : [],
     });
     return range.revision > 0 ? range.revision : reply.header.revision;
   } catch (error) {
@@ -125,7 +125,7 @@ async function scan(
   const range = { limit, revision, serializable, keysOnly, signal };
   const reading = client.scan(selector, range);
   for await (const kvs of reading.chunks()) {
-    await print(io, found({ kvs, count: kvs.length }, options));
+    await print(io, getLines({ kvs, count: kvs.length }, options));
   }
   // Always set: a scan has at least one chunk.
   return reading.revision ?? revision;

@@ -42,8 +42,8 @@ export type PutOptions = OptionsOf<typeof putOptions>;
 export type GetOptions = OptionsOf<typeof getOptions>;
 export type DelOptions = OptionsOf<typeof delOptions>;
 
-const orders: Readonly<Record<string, SortOrder>> = { ASCEND: 'ascend', DESCEND: 'descend' };
-const targets: Readonly<Record<string, SortTarget>> = {
+const sortOrders: Readonly<Record<string, SortOrder>> = { ASCEND: 'ascend', DESCEND: 'descend' };
+const sortTargets: Readonly<Record<string, SortTarget>> = {
   CREATE: 'create',
   KEY: 'key',
   MODIFY: 'mod',
@@ -98,12 +98,12 @@ export function rangeOptions(options: GetOptions): ReadRange {
     serializable: options.consistency === 's',
     keysOnly,
     countOnly,
-    sortOrder: named(orders, options.order, '--order') ?? 'none',
-    sortTarget: named(targets, options.sortBy, '--sort-by') ?? 'key',
+    sortOrder: parseChoice(sortOrders, options.order, '--order') ?? 'none',
+    sortTarget: parseChoice(sortTargets, options.sortBy, '--sort-by') ?? 'key',
   };
 }
 
-function named<Value>(
+function parseChoice<Value>(
   values: Readonly<Record<string, Value>>,
   given: string | undefined,
   flag: string,

@@ -1,13 +1,13 @@
 import type { Client, PutReply } from '@lockstep/client';
-import { type Context, UsageError, verb, warn, withClient } from '../shell/index.ts';
+import { type Context, UsageError, defineCommand, warn, withClient } from '../shell/index.ts';
 import { del } from './del.ts';
 import { get } from './get.ts';
 import { checkedPutOptions, putOptions } from './key-options.ts';
-import { written } from './reply-lines.ts';
+import { putLines } from './reply-lines.ts';
 import { watch } from './watch.ts';
 
-export const keyVerbs = [
-  verb({
+export const keyCommands = [
+  defineCommand({
     usage: 'put <key> [value]',
     summary: 'write a key',
     place: 'first',
@@ -33,12 +33,12 @@ lockstep put workers/a busy --lease 1`,
         if (erases) warn(context.io, emptiedWarning);
         return result;
       });
-      return { json: reply, text: written(reply) };
+      return { json: reply, text: putLines(reply) };
     },
   }),
   get,
   del,
-  verb({
+  defineCommand({
     usage: 'txn',
     summary: 'run several operations in one transaction',
     description:

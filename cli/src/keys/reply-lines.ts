@@ -3,26 +3,26 @@ import { coloursOf, type Io, lines } from '../shell/index.ts';
 import type { GetOptions } from './key-options.ts';
 
 /** Returns the raw key and the raw value, each on a line. */
-export function pair(kv: KeyValue): Uint8Array {
+export function pairLines(kv: KeyValue): Uint8Array {
   return lines([kv.keyBytes, kv.valueBytes]);
 }
 
-export function found(
+export function getLines(
   { kvs, count }: Pick<RangeReply, 'kvs' | 'count'>,
   { keysOnly, printValueOnly, countOnly }: GetOptions,
 ): Uint8Array {
   if (countOnly === true) return lines([String(count)]);
   if (keysOnly === true) return lines(kvs.map((kv) => kv.keyBytes));
   if (printValueOnly === true) return lines(kvs.map((kv) => kv.valueBytes));
-  return Buffer.concat(kvs.map(pair));
+  return Buffer.concat(kvs.map(pairLines));
 }
 
-export function deleted(reply: Omit<DeleteReply, 'header'>): Uint8Array {
-  return Buffer.concat([lines([String(reply.deleted)]), ...reply.prevKvs.map(pair)]);
+export function deleteLines(reply: Omit<DeleteReply, 'header'>): Uint8Array {
+  return Buffer.concat([lines([String(reply.deleted)]), ...reply.prevKvs.map(pairLines)]);
 }
 
-export function written({ prevKv }: Pick<PutReply, 'prevKv'>): Uint8Array {
-  return Buffer.concat([lines(['OK']), ...(prevKv === undefined ? [] : [pair(prevKv)])]);
+export function putLines({ prevKv }: Pick<PutReply, 'prevKv'>): Uint8Array {
+  return Buffer.concat([lines(['OK']), ...(prevKv === undefined ? [] : [pairLines(prevKv)])]);
 }
 
 /** Formats events like etcdctl. */
@@ -32,7 +32,7 @@ export function watchLines(
   keysOnly = false,
 ): Uint8Array {
   const { green, red } = coloursOf(io);
-  const one = (kv: KeyValue): Uint8Array => (keysOnly ? lines([kv.keyBytes]) : pair(kv));
+  const one = (kv: KeyValue): Uint8Array => (keysOnly ? lines([kv.keyBytes]) : pairLines(kv));
   return Buffer.concat(
     events.flatMap(({ type, kv, prevKv }) => [
       lines([type === 'put' ? green('PUT') : red('DELETE')]),
@@ -52,7 +52,7 @@ interface Omission {
  * Returns a note if a write's key-value pairs were omitted because they exceed the response size
  * limit.
  */
-export function notesOfOmission(results: readonly Omission[]): string[] {
+export function omissionNotes(results: readonly Omission[]): string[] {
   const isOmitted = results.some(
     ({ prevKvsOmitted, more, kvs }) => prevKvsOmitted || (more && kvs?.length === 0),
   );

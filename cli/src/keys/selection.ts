@@ -27,7 +27,7 @@ export function selection(
 /**
  * Reports that no key matched, but only on a terminal: as with etcdctl, scripts get no such output.
  */
-export function notesOfNoKeys({ stdout, stderr }: Io, selector: WatchSelector): string[] {
+export function noMatchNotes({ stdout, stderr }: Io, selector: WatchSelector): string[] {
   return stdout.isTTY && stderr.isTTY ? [nothingIn(selector)] : [];
 }
 

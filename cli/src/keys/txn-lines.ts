@@ -23,7 +23,7 @@ import {
   rangeOptions,
 } from './key-options.ts';
 import { type SelectionOptions, selection } from './selection.ts';
-import { goString, shown, skipBlanks, words } from './txn-words.ts';
+import { goString, displayText, skipBlanks, words } from './txn-words.ts';
 
 /** An operation, with the options that determine how its result is printed. */
 export type Step =
@@ -101,14 +101,14 @@ function comparison(
     case 'value':
       return compare.value(key, operator, arrayFromBytes(operand));
     case 'lease':
-      return compare.lease(key, operator, leaseId(shown(operand), 'the lease'));
+      return compare.lease(key, operator, leaseId(displayText(operand), 'the lease'));
   }
 }
 
 function number(operand: ByteString, target: string): number {
   if (/^\d+$/.test(operand)) return Math.min(Number(operand), Number.MAX_SAFE_INTEGER);
   throw new UsageError(
-    `"${shown(operand)}" is not a valid ${target}: it must be a whole number, 0 or more`,
+    `"${displayText(operand)}" is not a valid ${target}: it must be a whole number, 0 or more`,
   );
 }
 
@@ -138,7 +138,7 @@ export function parseStep(line: string): Step {
   for (const one of command.commands) one.helpOption(false).exitOverride();
   if (!command.commands.some((one) => one.name() === name)) {
     throw new UsageError(
-      `unknown operation "${shown(name as ByteString)}"; valid operations are put, get, del`,
+      `unknown operation "${displayText(name as ByteString)}"; valid operations are put, get, del`,
     );
   }
   try {

@@ -109,6 +109,6 @@ function utf8(text: string): ByteString {
 }
 
 /** For error messages. Invalid UTF-8 becomes U+FFFD. */
-export function shown(bytes: ByteString): string {
+export function displayText(bytes: ByteString): string {
   return new TextDecoder().decode(arrayFromBytes(bytes));
 }

@@ -7,7 +7,7 @@ import type {
   TxnOutcome,
 } from '@lockstep/client';
 import { type Answer, type Context, lines, print, UsageError, withClient } from '../shell/index.ts';
-import { deleted, found, notesOfOmission, written } from './reply-lines.ts';
+import { deleteLines, getLines, omissionNotes, putLines } from './reply-lines.ts';
 import { parseCompare, parseStep, type Step } from './txn-lines.ts';
 
 /** Reads a transaction from standard input, and sends it. */
@@ -26,7 +26,7 @@ export async function runTransaction(context: Context, prompts: boolean): Promis
     const results = steps.map(({ name }, at) => ({ [name]: reply.results[at] }));
     return {
       json: { ...reply, results },
-      notes: notesOfOmission(reply.results as readonly object[]),
+      notes: omissionNotes(reply.results as readonly object[]),
       text: () =>
         Buffer.concat([
           lines([reply.succeeded ? 'SUCCESS' : 'FAILURE']),
@@ -47,9 +47,9 @@ function resultOf(
 ): Uint8Array {
   // Results are in the order of the operations.
   const result: unknown = results[at];
-  if (step.name === 'put') return written(result as PutOutcome);
-  if (step.name === 'deleteRange') return deleted(result as DeleteOutcome);
-  return found(result as RangeOutcome, step.options);
+  if (step.name === 'put') return putLines(result as PutOutcome);
+  if (step.name === 'deleteRange') return deleteLines(result as DeleteOutcome);
+  return getLines(result as RangeOutcome, step.options);
 }
 
 /** Reads the sections of a transaction, each terminated by an empty line. */

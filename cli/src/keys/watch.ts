@@ -7,10 +7,10 @@ import {
   repeated,
   show,
   splitCommand,
-  typedLine,
+  rawArgsOf,
   UsageError,
   untilStopped,
-  verb,
+  defineCommand,
   warn,
   wholeNumber,
 } from '../shell/index.ts';
@@ -33,7 +33,7 @@ const watchOptions = {
 
 type WatchOptions = OptionsOf<typeof watchOptions>;
 
-export const watch = verb({
+export const watch = defineCommand({
   usage: 'watch <key> [range_end] [command...]',
   shownUsage: '[options] <key> [range_end] [-- command...]',
   summary: 'watch keys for changes, or run a command on each change',
@@ -74,7 +74,7 @@ lockstep watch hello --rev 2
 lockstep watch config/ --prefix -- sh -c 'echo "$LOCKSTEP_EVENT_TYPE $LOCKSTEP_KEY: $(cat)"'
 # run a command at startup and after each burst of changes, retrying until it succeeds
 lockstep watch config/ --prefix --initial --settle 500ms --retry -- lockstep get config/ --prefix`,
-  parse: (options, command) => ({ options, ...watchOperands(command.args, typedLine(command)) }),
+  parse: (options, command) => ({ options, ...watchOperands(command.args, rawArgsOf(command)) }),
   run: (context, { options, ...operands }) => runWatch(context, operands, options),
 });
 

@@ -6,7 +6,7 @@ import {
   group,
   show,
   UsageError,
-  verb,
+  defineCommand,
   wholeNumber,
   withClient,
 } from '../shell/index.ts';
@@ -20,7 +20,7 @@ export const lease = group({
     'deleted. Lease IDs are printed in decimal, and accepted in decimal or in hexadecimal with a ' +
     '0x prefix.',
   verbs: [
-    verb({
+    defineCommand({
       usage: 'grant <ttl>',
       summary: 'create a lease with a TTL in seconds',
       description: 'Creates a lease with a TTL in seconds (at least 2) and prints its ID.',
@@ -46,7 +46,7 @@ lockstep put workers/b busy --lease 1234`,
         return { json: reply, text: `lease ${reply.id} granted with TTL(${reply.ttl}s)\n` };
       },
     }),
-    verb({
+    defineCommand({
       usage: 'keep-alive <id>',
       summary: 'renew a lease until Ctrl-C',
       description:
@@ -57,7 +57,7 @@ lockstep lease keep-alive 1234
 lockstep lease keep-alive 1234 --once`,
       run: (context, { id, once = false }) => keepAlive(context, leaseId(id, 'the lease'), once),
     }),
-    verb({
+    defineCommand({
       usage: 'timetolive <id>',
       summary: "show a lease's remaining time",
       description: "Prints a lease's TTL and remaining time, in seconds.",
@@ -85,7 +85,7 @@ lockstep lease keep-alive 1234 --once`,
         };
       },
     }),
-    verb({
+    defineCommand({
       usage: 'list',
       summary: 'list all leases',
       description: 'Prints the IDs of all leases.',
@@ -100,7 +100,7 @@ lockstep lease keep-alive 1234 --once`,
         };
       },
     }),
-    verb({
+    defineCommand({
       usage: 'revoke <id>',
       summary: 'revoke a lease and delete its keys',
       description: 'Revokes a lease and deletes its keys.',

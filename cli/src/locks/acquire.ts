@@ -11,8 +11,8 @@ import { type Context, exitCodes, warn } from '../shell/index.ts';
 import type { AcquireRequest } from './acquire-options.ts';
 import { FirstStart, type StartLimit } from './first-start.ts';
 import type { HeldKind } from './held-command.ts';
-import { hold, NotFree, reasonOf, type Wrapper, waitAndHold } from './hold.ts';
-import { obstacleTo } from './startable.ts';
+import { hold, NotFree, reasonOf, type StopHandling, waitAndHold } from './hold.ts';
+import { startProblemOf } from './startable.ts';
 import { stayInQueue } from './stay-in-queue.ts';
 import { StoreWait } from './store-wait.ts';
 
@@ -31,7 +31,7 @@ export interface LockTarget {
   describePosition(position: number): string;
 }
 
-interface Acquired {
+interface AcquiredLock {
   readonly session: Session;
   readonly lock: Lock;
 }
@@ -57,7 +57,7 @@ async function holdFor(
   context: Context,
   client: Client,
   attempt: Attempt,
-  wrapper: Wrapper,
+  wrapper: StopHandling,
 ): Promise<number> {
   const { request, target, waiting } = attempt;
   const { name, command } = request;
@@ -68,14 +68,14 @@ async function holdFor(
       ? undefined
       : new FirstStart(client, request, startLimit, (line) => warn(context.io, line));
   // A host that skips the run exits with 0, so its shell would run whatever follows `cd /opt &&`.
-  const obstacle = firstStart && (await obstacleTo(command?.[0] ?? '', context.childEnv()));
+  const obstacle = firstStart && (await startProblemOf(command?.[0] ?? '', context.childEnv()));
   if (obstacle !== undefined) {
     warn(context.io, `the command could not be run: ${obstacle.text}`);
     await firstStart?.failedToStart(obstacle.text);
     return exitCodes[obstacle.kind];
   }
   const { waitMs } = request.waitTime;
-  const patienceMs = patienceOf(request, startLimit);
+  const patienceMs = retryForMsOf(request, startLimit);
   const store = new StoreWait(context, client, { waitMs, patienceMs, signal: waiting.signal });
   const open = (call: CallOptions): Promise<Session> =>
     Session.open(client, { ttl, marginMs, releaseOnDeath: true, ...call });
@@ -105,7 +105,7 @@ async function holdFor(
  * Returns how long to wait for a store that is unreachable at first. Unless the user set a limit,
  * the command fails immediately, because its endpoints may be wrong.
  */
-function patienceOf({ tries, waitTime }: AcquireRequest, limit: StartLimit | undefined): number {
+function retryForMsOf({ tries, waitTime }: AcquireRequest, limit: StartLimit | undefined): number {
   if (tries) return 0;
   if (limit === undefined) return waitTime.waitMs ?? 0;
   // Any later, the record of a start on another host could have expired.
@@ -122,11 +122,11 @@ async function acquireWithRetries(
   context: Context,
   { store, open }: Sessions,
   attempt: Attempt,
-): Promise<Acquired> {
+): Promise<AcquiredLock> {
   const { request, target, waiting } = attempt;
   const { wait, waitMs } = request.waitTime;
   let session = await store.untilAnswered(open);
-  const enter = async (onQueued: () => void): Promise<Acquired> => {
+  const enter = async (onQueued: () => void): Promise<AcquiredLock> => {
     if (session.remainingMs() <= 0) session = await open({ signal: waiting.signal });
     try {
       return { session, lock: await acquire(context, session, attempt, onQueued) };

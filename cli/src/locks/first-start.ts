@@ -11,7 +11,7 @@ import type { CommandRuns } from '@lockstep/election/internal';
 import type { Lock } from '@lockstep/locks';
 import { printable } from '../shell/index.ts';
 import type { AcquireRequest } from './acquire-options.ts';
-import type { CommandEnd } from './held-command.ts';
+import type { CommandExit } from './held-command.ts';
 
 /** A host has started the command within --once-within. */
 export class AlreadyStarted extends Error {}
@@ -44,7 +44,7 @@ export class FirstStart {
   readonly #limit: StartLimit;
   readonly #warn: (line: string) => void;
   readonly #beganAt = Date.now();
-  #isFirstLook = true;
+  #isFirstCheck = true;
 
   constructor(
     client: Client,
@@ -67,10 +67,10 @@ export class FirstStart {
    * @throws AlreadyStarted; any error of a read.
    */
   async watch(waiting: AbortController, call: CallOptions): Promise<() => void> {
-    const isRetry = !this.#isFirstLook;
-    this.#isFirstLook = false;
+    const isRetry = !this.#isFirstCheck;
+    this.#isFirstCheck = false;
     const { kvs, header } = await this.#client.range(this.#key, call);
-    if (!this.#isOver(kvs[0])) {
+    if (!this.#isExpired(kvs[0])) {
       await this.missed();
       throw this.#startedBy(kvs[0]);
     }
@@ -118,13 +118,13 @@ export class FirstStart {
     // Ride out an outage for as long as the lock is held.
     const patient = (): CallOptions => ({ timeoutMs: Math.max(1, lock.remainingMs()) });
     const earlier = await this.#client.get(this.#key, patient());
-    if (!this.#isOver(earlier)) throw this.#startedBy(earlier);
+    if (!this.#isExpired(earlier)) throw this.#startedBy(earlier);
     if (this.#isLate) await this.#refuseIfStartedMeanwhile(patient());
     const host = this.#identity || processName();
     // Gives up before an outage could cost the lock.
     const ms = Math.ceil(Math.min(historyMsMax, 0.8 * lock.remainingMs()));
     // The history needs the waiters, which leave when the key is written.
-    await this.#note('start', ms, (runs, call) => runs.start(lock.token, host, call));
+    await this.#writeHistory('start', ms, (runs, call) => runs.start(lock.token, host, call));
     const { id: lease } = await this.#client.leases.grant({ ttl: this.#limit.ttl }, patient());
     let isRecorded = false;
     try {
@@ -142,17 +142,17 @@ export class FirstStart {
   }
 
   /** Records the result, while the lock is still held. Without a result, the run was interrupted. */
-  ended(lock: Lock, { exitCode, failure, wasStopped }: CommandEnd): Promise<void> {
+  ended(lock: Lock, { exitCode, failure, wasStopped }: CommandExit): Promise<void> {
     const error = failure ?? (exitCode === 0 ? undefined : `exit code ${exitCode}`);
     const ms = wasStopped ? resultMsMax : Math.max(resultMsMax, lock.remainingMs());
-    return this.#note('result', ms, (runs, call) =>
+    return this.#writeHistory('result', ms, (runs, call) =>
       runs.end(lock.token, { error, wasStopped }, call),
     );
   }
 
   failedToStart(error: string): Promise<void> {
     const host = this.#identity || processName();
-    return this.#note('failure', historyMsMax, (runs, call) => runs.refuse(host, error, call));
+    return this.#writeHistory('failure', historyMsMax, (runs, call) => runs.refuse(host, error, call));
   }
 
   async #runs(): Promise<CommandRuns> {
@@ -162,11 +162,11 @@ export class FirstStart {
 
   /** Records a missed run, if an earlier period's run is what prevented it. */
   missed(): Promise<void> {
-    return this.#note('missed run', historyMsMax, (runs, call) => runs.miss(call));
+    return this.#writeHistory('missed run', historyMsMax, (runs, call) => runs.miss(call));
   }
 
   /** Never rejects, because the command matters more than its history. */
-  async #note(
+  async #writeHistory(
     what: string,
     ms: number,
     write: (runs: CommandRuns, call: CallOptions) => Promise<void>,
@@ -184,7 +184,7 @@ export class FirstStart {
    * An outage, or an election in etcd, makes a lease last longer. The clocks of the hosts may differ by up to the TTL, so a
    * start is certainly over when it is two TTLs old.
    */
-  #isOver(start: KeyValue | undefined): boolean {
+  #isExpired(start: KeyValue | undefined): boolean {
     if (start === undefined) return true;
     const [, time = ''] = timeInRecord.exec(printable(start.valueBytes)) ?? [];
     return Date.now() - Date.parse(time) >= 2 * this.#withinMs;

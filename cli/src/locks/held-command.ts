@@ -13,7 +13,7 @@ import { signalCode } from '../shell/child-process.ts';
 import { exitCodes } from '../shell/failure.ts';
 import type { Io, StopSignal } from '../shell/io.ts';
 
-export interface CommandEnd {
+export interface CommandExit {
   /** As in a shell: 128 plus the signal number if a signal ended the command. */
   readonly exitCode: number;
   /** Set if the command could not be started. */
@@ -31,9 +31,9 @@ const finishMs = 30_000;
  * A command that runs under a lock. It inherits the standard streams. Its processes are those of
  * its session, because `timeout` and shells with job control leave its process group.
  */
-export class HeldCommand {
+export class LockedCommand {
   /** Only a command that has finished its work may leave processes behind. */
-  readonly ended: Promise<CommandEnd>;
+  readonly ended: Promise<CommandExit>;
   readonly #group: ProcessGroup;
   readonly #warn: (line: string) => void;
   /** `SIGINT` and `SIGTERM`: the group has received this signal. `stopping`: the lock is lost. */
@@ -52,7 +52,7 @@ export class HeldCommand {
       const hasFinished = !wasStopped && exit.signal === null;
       if (!hasFinished && this.#state !== 'stopping') await this.#letOthersFinish();
       this.#state = 'ended';
-      return { ...endOf(words[0] ?? '', exit), wasStopped };
+      return { ...exitOf(words[0] ?? '', exit), wasStopped };
     });
   }
 
@@ -75,7 +75,7 @@ export class HeldCommand {
     const isInGroup = ({ group }: CommandProcess): boolean => group === this.pid;
     await Promise.all([
       this.#group.terminate(graceMs),
-      this.#askToEnd(isInGroup, graceMs).then(() => this.#kill()),
+      this.#terminate(isInGroup, graceMs).then(() => this.#kill()),
     ]);
     await this.ended;
   }
@@ -86,7 +86,7 @@ export class HeldCommand {
     const wasAsked = ({ group, ignoresCtrlC }: CommandProcess): boolean =>
       group === this.pid &&
       (this.#state === 'SIGTERM' || (this.#state === 'SIGINT' && !ignoresCtrlC));
-    if (!(await this.#askToEnd(wasAsked, finishMs)))
+    if (!(await this.#terminate(wasAsked, finishMs)))
       this.#warn(
         `killing child processes that are still running ${finishMs / 1_000} s after the command exited`,
       );
@@ -96,7 +96,7 @@ export class HeldCommand {
   /**
    * Sends SIGTERM to the processes not yet signaled. Returns whether all of them exited in time.
    */
-  #askToEnd(wasAsked: (one: CommandProcess) => boolean, withinMs: number): Promise<boolean> {
+  #terminate(wasAsked: (one: CommandProcess) => boolean, withinMs: number): Promise<boolean> {
     let isFirstLook = true;
     return untilGone(async () => {
       const left = await this.#processes();
@@ -127,7 +127,7 @@ export class HeldCommand {
   }
 }
 
-function endOf(file: string, exit: Exit): Omit<CommandEnd, 'wasStopped'> {
+function exitOf(file: string, exit: Exit): Omit<CommandExit, 'wasStopped'> {
   const { code, signal, error } = exit;
   if (error === undefined)
     return { exitCode: signal === null ? (code ?? 1) : signalCode(signal), failure: undefined };
@@ -138,7 +138,7 @@ function endOf(file: string, exit: Exit): Omit<CommandEnd, 'wasStopped'> {
 /** Part of variable names such as LOCKSTEP_LOCK_KEY. */
 export type HeldKind = 'LOCK' | 'SEMAPHORE' | 'ELECTION';
 
-export function heldEnvironment(
+export function lockEnvironment(
   kind: HeldKind,
   name: string,
   { key, token }: Pick<Lock, 'key' | 'token'>,

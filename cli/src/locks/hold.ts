@@ -16,14 +16,14 @@ import {
   warn,
   withClient,
 } from '../shell/index.ts';
-import { ownScript } from '../shell/own-command.ts';
+import { cliScript } from '../shell/own-command.ts';
 import { AlreadyStarted, type FirstStart } from './first-start.ts';
 import { onHangUp } from './hang-up.ts';
-import { HeldCommand, type HeldKind, heldEnvironment } from './held-command.ts';
+import { LockedCommand, type HeldKind, lockEnvironment } from './held-command.ts';
 import { GraceWindow } from './lock-times.ts';
 
 /** What happens when this process is asked to stop, or dies. */
-export interface Wrapper {
+export interface StopHandling {
   /** The signal handler. It is replaced when the lock is acquired. */
   handle: (signal: StopSignal) => void;
   /** Aborts if a signal arrives before the handler is replaced. */
@@ -32,7 +32,7 @@ export interface Wrapper {
 }
 
 /** A held lock, permit or leadership. */
-export interface Held {
+export interface HeldLock {
   readonly kind: HeldKind;
   readonly name: string;
   readonly lock: Lock;
@@ -60,19 +60,19 @@ class Interrupted extends Error {
 export async function waitAndHold(
   context: Context,
   command: readonly string[] | undefined,
-  use: (client: Client, waiting: AbortController, wrapper: Wrapper) => Promise<number>,
+  use: (client: Client, waiting: AbortController, wrapper: StopHandling) => Promise<number>,
 ): Promise<number> {
   const { io } = context;
   const waiting = new AbortController();
   const interrupt = (signal: StopSignal): void => waiting.abort(new Interrupted(signal));
-  let wrapper: Wrapper | undefined;
+  let wrapper: StopHandling | undefined;
   const handle = (signal: StopSignal): void => (wrapper?.handle ?? interrupt)(signal);
   const forget = io.onStop(handle, [...stopSignals, 'SIGQUIT', 'SIGUSR1', 'SIGUSR2']);
   const hangUp = (): void => handle('SIGHUP');
   // Without a command, nothing else would end the hold after the terminal has closed.
   const forgetHangUp = command === undefined ? io.onStop(hangUp, ['SIGHUP']) : onHangUp(io, hangUp);
   const guarded = (client: Client): Promise<number> => {
-    const guardian = Guardian.forCommand(client, ownScript());
+    const guardian = Guardian.forCommand(client, cliScript());
     wrapper = { handle: interrupt, waiting: waiting.signal, guardian };
     return use(client, waiting, wrapper);
   };
@@ -110,9 +110,9 @@ export async function waitAndHold(
 export async function hold(
   context: Context,
   client: Client,
-  held: Held,
+  held: HeldLock,
   how: {
-    readonly wrapper: Wrapper;
+    readonly wrapper: StopHandling;
     readonly command: readonly string[] | undefined;
     readonly graceMs: number;
   },
@@ -125,7 +125,7 @@ export async function hold(
   try {
     return command === undefined
       ? await holdUntilStopped(context, held, wrapper)
-      : await runUnder(context, held, { ...how, command });
+      : await runUnderLock(context, held, { ...how, command });
   } finally {
     forget();
     // After the loss of the lease, do not wait for members that may be down.
@@ -133,22 +133,22 @@ export async function hold(
   }
 }
 
-async function holdUntilStopped(context: Context, held: Held, wrapper: Wrapper): Promise<number> {
+async function holdUntilStopped(context: Context, held: HeldLock, wrapper: StopHandling): Promise<number> {
   const { name, lock } = held;
   const stopped = new Promise<void>((resolve) => {
     wrapper.handle = () => resolve();
   });
   const { key, token } = lock;
   await show(context, { json: { name, key, token }, text: [key] });
-  await Promise.race([stopped, aborted(lock.lost)]);
+  await Promise.race([stopped, untilAborted(lock.lost)]);
   return release(context.io, held, exitCodes.ok);
 }
 
-async function runUnder(
+async function runUnderLock(
   context: Context,
-  held: Held,
+  held: HeldLock,
   how: {
-    readonly wrapper: Wrapper;
+    readonly wrapper: StopHandling;
     readonly command: readonly string[];
     readonly graceMs: number;
   },
@@ -157,7 +157,7 @@ async function runUnder(
   const { wrapper, command } = how;
   const { guardian } = wrapper;
   const { kind, name, lock } = held;
-  const env = heldEnvironment(kind, name, lock, context.childEnv());
+  const env = lockEnvironment(kind, name, lock, context.childEnv());
   const variable = `LOCKSTEP_${kind}_KEY=${lock.key}`;
   await guardian.setWork({ kind: 'starting command', variable });
   wrapper.waiting.throwIfAborted();
@@ -168,7 +168,7 @@ async function runUnder(
       warn(io, `${reasonOf(lock.lost)}; the command was not run`);
       return exitCodes.lockLost;
     }
-    const running = new HeldCommand(command, env, (line) => warn(io, line));
+    const running = new LockedCommand(command, env, (line) => warn(io, line));
     // If the guardian was just killed, its replacement receives these instructions.
     const { pid } = running;
     if (pid !== undefined) guardian.setWork({ kind: 'command', variable, pid }).catch(() => {});
@@ -206,7 +206,7 @@ async function runUnder(
 /** Releases the lock. @returns `exitCode`, or `lockLost` if the lock was lost before. */
 async function release(
   io: Context['io'],
-  { lock, leaseEnd }: Held,
+  { lock, leaseEnd }: HeldLock,
   exitCode: number,
 ): Promise<number> {
   detectLoss(lock);
@@ -230,7 +230,7 @@ async function release(
   return exitCode;
 }
 
-function aborted(signal: AbortSignal): Promise<void> {
+function untilAborted(signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     if (signal.aborted) resolve();
     else signal.addEventListener('abort', () => resolve(), { once: true });

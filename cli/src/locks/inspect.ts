@@ -7,7 +7,7 @@ import type {
   SemaphoreState,
 } from '@lockstep/locks';
 import { inspectElection } from '../elections/inspect-election.ts';
-import { group, printable, type Table, verb, withClient } from '../shell/index.ts';
+import { group, printable, type Table, defineCommand, withClient } from '../shell/index.ts';
 import { holderCell, holderName } from './holder-name.ts';
 
 export const inspect = group({
@@ -16,7 +16,7 @@ export const inspect = group({
   description:
     'Shows who holds a lock, a semaphore permit or leadership, and who is waiting for it.',
   verbs: [
-    verb({
+    defineCommand({
       usage: 'lock [name]',
       summary: "list active locks, or show a lock's holder and waiters",
       description:
@@ -53,7 +53,7 @@ lockstep inspect lock nightly --output table`,
         });
       },
     }),
-    verb({
+    defineCommand({
       usage: 'rwlock <name>',
       summary: "show a read-write lock's holders and waiters",
       description:
@@ -78,7 +78,7 @@ lockstep inspect lock nightly --output table`,
         };
       },
     }),
-    verb({
+    defineCommand({
       usage: 'semaphore <name>',
       summary: "show a semaphore's limit, holders and waiters",
       description:

@@ -1,4 +1,4 @@
-import { durationMs, operandsOf, typedLine, UsageError, verb, warn } from '../shell/index.ts';
+import { durationMs, operandsOf, rawArgsOf, UsageError, defineCommand, warn } from '../shell/index.ts';
 import {
   type AcquireRequest,
   acquireOptions,
@@ -12,7 +12,7 @@ import { inspect } from './inspect.ts';
 import { semaphore } from './semaphore.ts';
 import { unlock } from './unlock.ts';
 
-const lock = verb({
+const lock = defineCommand({
   usage: 'lock <name> [command...]',
   shownUsage: '[options] <name> [-- command...]',
   summary: 'run a command under a lock, or hold a lock until Ctrl-C',
@@ -71,7 +71,7 @@ lockstep lock nightly`,
   async parse(options, command, context) {
     const words = await checkedOperands(context, operandsOf(command));
     const [name = ''] = words.operands;
-    if (words.command === undefined && typedLine(command).includes('--') && !name.startsWith('-'))
+    if (words.command === undefined && rawArgsOf(command).includes('--') && !name.startsWith('-'))
       warn(
         context.io,
         `holding a lock named "${name}"; if you meant to run it as a command, put a lock name before "--"`,
@@ -100,7 +100,7 @@ lockstep lock nightly`,
   },
 });
 
-export const lockVerbs = [lock, unlock, semaphore, inspect];
+export const lockCommands = [lock, unlock, semaphore, inspect];
 
 /** A cron job must survive a store restart, and no process needs its lock soon. */
 function ttlFor(limit: StartLimit | undefined): number {

@@ -1,5 +1,5 @@
 import type { SemaphoreState } from '@lockstep/locks';
-import { group, operandsOf, printable, verb, wholeNumber, withClient } from '../shell/index.ts';
+import { group, operandsOf, printable, defineCommand, wholeNumber, withClient } from '../shell/index.ts';
 import { acquireOptions, acquireRequest, checkedOperands } from './acquire-options.ts';
 import { holderName } from './holder-name.ts';
 
@@ -10,7 +10,7 @@ export const semaphore = group({
     'A semaphore grants permits up to a limit. The limit is stored in the cluster and can be ' +
     'changed while permits are held. "lockstep inspect semaphore NAME" shows the holders.',
   verbs: [
-    verb({
+    defineCommand({
       usage: 'acquire <name> [command...]',
       shownUsage: '[options] <name> [-- command...]',
       summary: 'run a command with a permit, or hold a permit until Ctrl-C',
@@ -74,7 +74,7 @@ lockstep semaphore acquire gpu`,
         });
       },
     }),
-    verb({
+    defineCommand({
       usage: 'resize <name> <limit>',
       summary: 'change the limit while permits are held',
       description:

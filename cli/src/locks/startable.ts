@@ -8,14 +8,14 @@ const pathDefault = '/usr/bin:/bin';
 /** Linux reads only this much of a shebang line. */
 const firstLineBytesMax = 256;
 
-export interface Obstacle {
+export interface StartProblem {
   /** The same distinction that a shell makes. */
   readonly kind: 'notFound' | 'notRunnable';
   readonly text: string;
 }
 
 /** Returns why a program cannot be started, or undefined if no problem is found. */
-export async function obstacleTo(program: string, env: Io['env']): Promise<Obstacle | undefined> {
+export async function startProblemOf(program: string, env: Io['env']): Promise<StartProblem | undefined> {
   // Some systems have a `cd` executable, which has no effect.
   if (program === 'cd') {
     const text = `"cd" is a shell builtin; wrap the whole command line in sh -c '...'`;
@@ -23,7 +23,7 @@ export async function obstacleTo(program: string, env: Io['env']): Promise<Obsta
   }
   const folders = (env.PATH ?? pathDefault).split(delimiter);
   const files = program.includes('/') ? [program] : folders.map((folder) => join(folder, program));
-  let obstacle: Obstacle = { kind: 'notFound', text: `"${program}" was not found` };
+  let obstacle: StartProblem = { kind: 'notFound', text: `"${program}" was not found` };
   for (const file of program === '' ? [] : files) {
     const state = await stateOf(file);
     if (state === 'missing') continue;

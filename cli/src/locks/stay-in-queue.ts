@@ -15,9 +15,9 @@ export async function stayInQueue<Result>(
   wait: (onQueued: () => void) => Promise<Result>,
 ): Promise<Result> {
   let state: 'first attempt' | 'queued' | 'outage' | 'denied' = 'first attempt';
-  const rights = new RightsGap(clock);
+  const permissions = new RightsGap(clock);
   const onQueued = (): void => {
-    rights.permitted();
+    permissions.permitted();
     state = 'queued';
   };
   for (;;) {
@@ -29,7 +29,7 @@ export async function stayInQueue<Result>(
         state = 'queued';
         continue;
       }
-      const isDenied = error instanceof DeniedError && rights.mayReturn();
+      const isDenied = error instanceof DeniedError && permissions.mayReturn();
       if (state === 'first attempt' || !(isDenied || isOutage(error))) throw error;
       const next = isDenied ? 'denied' : 'outage';
       const why = isDenied ? error.message : 'no member is responding';

@@ -3,17 +3,17 @@ import type { FreeOutcome, LockHolder } from '@lockstep/locks';
 import {
   exitCodes,
   type Io,
-  isAffirmed,
+  askYesNo,
   ourIdentity,
   printableText,
-  verb,
+  defineCommand,
   warn,
   wholeNumber,
   withClient,
 } from '../shell/index.ts';
 import { holderName } from './holder-name.ts';
 
-export const unlock = verb({
+export const unlock = defineCommand({
   usage: 'unlock <name>',
   summary: 'force a stuck holder to release a lock',
   description:
@@ -136,7 +136,7 @@ async function isConfirmed(
       : 'The holder will be asked to stop. If it has not stopped within its TTL, it may still be running when the next holder starts.';
   warn(io, `${title} is held by ${describe(holder)}\n  ${risk}`);
   if (yes) return true;
-  if (io.stdin.isTTY === true && (await isAffirmed(io, 'Revoke the lock from this holder?')))
+  if (io.stdin.isTTY === true && (await askYesNo(io, 'Revoke the lock from this holder?')))
     return true;
   const how =
     io.stdin.isTTY === true

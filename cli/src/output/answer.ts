@@ -38,7 +38,7 @@ export async function show(context: Context, answer: Answer): Promise<number> {
   const parts = output === 'table' ? answer.table?.() : undefined;
   await print(
     io,
-    parts === undefined ? formatted(context, answer) : await drawn(io, [parts].flat()),
+    parts === undefined ? formatAnswer(context, answer) : await renderTables(io, [parts].flat()),
   );
   if (output === 'simple') for (const note of notes) warn(io, note);
   for (const warning of warnings) warn(io, warning);
@@ -46,22 +46,22 @@ export async function show(context: Context, answer: Answer): Promise<number> {
 }
 
 /** Returns the JSON or the text of an answer, for a log that must not wait for its reader. */
-export function formatted({ output }: Context, answer: Answer): string | Uint8Array {
+export function formatAnswer({ output }: Context, answer: Answer): string | Uint8Array {
   const { json, jsonLines } = answer;
   if (output === 'json' && (json ?? jsonLines) !== undefined) {
-    const values = jsonLines === undefined ? [evaluated(json)] : evaluated(jsonLines);
+    const values = jsonLines === undefined ? [evaluate(json)] : evaluate(jsonLines);
     return values.map((value) => `${JSON.stringify(value)}\n`).join('');
   }
-  const text = evaluated(answer.text);
+  const text = evaluate(answer.text);
   if (typeof text === 'string' || text instanceof Uint8Array) return text;
   return text.map((line) => `${line}\n`).join('');
 }
 
-function evaluated<Value>(value: Lazy<Value>): Value {
+function evaluate<Value>(value: Lazy<Value>): Value {
   return value instanceof Function ? value() : value;
 }
 
-async function drawn(io: Io, parts: readonly (Table | string)[]): Promise<string> {
+async function renderTables(io: Io, parts: readonly (Table | string)[]): Promise<string> {
   const { table } = await import('./table.ts');
   const texts = parts.map((part) =>
     typeof part === 'string' ? `${part}\n` : table(io, part.head, part.rows),

@@ -10,10 +10,10 @@ const cellColumnsMin = 10;
  */
 export function cellWidths(
   rows: readonly (readonly string[])[],
-  room: number,
+  terminalWidth: number,
 ): readonly number[] | undefined | 'vertical' {
   const natural = naturalWidths(rows);
-  let left = room - 1 - frameColumns * natural.length;
+  let left = terminalWidth - 1 - frameColumns * natural.length;
   if (sum(natural) <= left) return undefined;
   const widths = natural.map(() => 0);
   const narrowFirst = natural.map((width, at) => ({ width, at })).sort((a, b) => a.width - b.width);
@@ -38,15 +38,15 @@ function sum(numbers: readonly number[]): number {
   return numbers.reduce((total, one) => total + one, 0);
 }
 
-const none = /^\p{M}$/u;
-const double =
+const zeroWidth = /^\p{M}$/u;
+const doubleWidth =
   /^(\p{Emoji_Presentation}|[\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6\u{20000}-\u{3fffd}])$/u;
 
 function displayWidth(text: string): number {
   let width = 0;
   for (const character of text) {
-    if (none.test(character)) continue;
-    width += double.test(character) ? 2 : 1;
+    if (zeroWidth.test(character)) continue;
+    width += doubleWidth.test(character) ? 2 : 1;
   }
   return width;
 }

@@ -6,6 +6,6 @@ export function lines(rows: readonly (Uint8Array | string)[]): Uint8Array {
 const newline = Buffer.from('\n');
 
 /** Returns `1 key` or `2 keys`. */
-export function counted(count: number, noun: string): string {
+export function pluralize(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }

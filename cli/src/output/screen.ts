@@ -33,16 +33,16 @@ export class Screen {
 
 /** Truncates a line to `columns` characters, not counting colour codes. */
 function truncate(line: string, columns: number): string {
-  let room = columns;
+  let remaining = columns;
   let text = '';
   for (const [part, colour] of line.matchAll(partPattern)) {
     if (colour !== undefined) text += part;
-    else if (room > 1 || (room === 1 && text.length + part.length === line.length)) {
+    else if (remaining > 1 || (remaining === 1 && text.length + part.length === line.length)) {
       text += part;
-      room--;
-    } else if (room === 1) {
+      remaining--;
+    } else if (remaining === 1) {
       text += '…';
-      room = 0;
+      remaining = 0;
     }
   }
   return text;

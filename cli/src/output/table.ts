@@ -28,15 +28,15 @@ export async function table(
     drawn.push(...cells.map((row) => [...row]));
     return `${drawn.toString()}\n`;
   };
-  const room = io.stdout.isTTY === true ? io.stdout.columns : undefined;
-  if (room === undefined) return draw(rows, head, undefined);
+  const terminalWidth = io.stdout.isTTY === true ? io.stdout.columns : undefined;
+  if (terminalWidth === undefined) return draw(rows, head, undefined);
   // Measuring very long cells is slow.
-  const short = rows.map((row) => row.map((cell) => cell.slice(0, room)));
-  const widths = cellWidths([head, ...short], room);
+  const short = rows.map((row) => row.map((cell) => cell.slice(0, terminalWidth)));
+  const widths = cellWidths([head, ...short], terminalWidth);
   if (widths !== 'vertical') return draw(short, head, widths);
   const vertical = short.map((row) => head.map((name, at) => [name, row[at] ?? '']));
   const [name = 0] = naturalWidths(head.map((one) => [one]));
-  const value = Math.max(room - name - 2 * frameColumns - 1, 1);
+  const value = Math.max(terminalWidth - name - 2 * frameColumns - 1, 1);
   return vertical
     .map((cells) => {
       const natural = naturalWidths(cells)[1] ?? 0;

@@ -29,7 +29,7 @@ function partsOf(page: string): Partial<URL> {
 }
 
 /** Tests each stats page from this host. */
-export async function pageWarnings(pages: readonly string[] = []): Promise<string[]> {
+export async function statsPageWarnings(pages: readonly string[] = []): Promise<string[]> {
   if (pages.length === 0) return [];
   const { readPage } = await import('@lockstep/reboot-coordinator/internal/node');
   const { signal } = new AbortController();

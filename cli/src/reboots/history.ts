@@ -10,12 +10,12 @@ import {
   printableText,
   show,
   untilStopped,
-  verb,
+  defineCommand,
   wholeNumber,
 } from '../shell/index.ts';
 import { operatorOf, withOperator } from './operator.ts';
 
-export const history = verb({
+export const history = defineCommand({
   usage: 'history',
   summary: 'print the reboot history',
   description:

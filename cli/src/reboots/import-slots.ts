@@ -9,7 +9,7 @@ import {
   type Answer,
   type Context,
   printableText,
-  readGivenFile,
+  readFileArgument,
   UsageError,
 } from '../shell/index.ts';
 import { withOperator } from './operator.ts';
@@ -31,7 +31,7 @@ export async function importSlots(
     apply,
   }: { group: string | undefined; groupMap: readonly string[]; apply: boolean },
 ): Promise<Answer> {
-  const text = `${await readGivenFile(file)}`;
+  const text = `${await readFileArgument(file)}`;
   const names = namesOf(groupMap);
   const given = group === undefined ? { names } : { names, group };
   const groups = orUsageError(() => readSlotsElsewhere(from, text, given));

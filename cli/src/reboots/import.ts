@@ -1,6 +1,6 @@
-import { repeated, verb } from '../shell/index.ts';
+import { repeated, defineCommand } from '../shell/index.ts';
 
-export const importVerb = verb({
+export const importCommand = defineCommand({
   usage: 'import <from> <file>',
   summary: 'import groups and slots from locksmith or airlock',
   place: 'extras',

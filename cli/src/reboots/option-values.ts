@@ -14,7 +14,7 @@ export function once(value: string, before: string | undefined): string {
 }
 
 /** Parses `--for`. */
-export function lengthOf(length: string | undefined): { readonly forMs?: number } {
+export function parseForOption(length: string | undefined): { readonly forMs?: number } {
   if (length === undefined) return {};
   // Require a unit: a bare 14 would mean 14 seconds, where 14 days was probably intended.
   if (/^[\d.]+$/.test(length)) {

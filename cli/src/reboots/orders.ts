@@ -7,18 +7,18 @@ import {
 import {
   type Answer,
   type Context,
-  counted,
-  isAffirmed,
+  pluralize,
+  askYesNo,
   type OptionsOf,
   printableText,
   repeated,
   UsageError,
-  verb,
+  defineCommand,
   warn,
 } from '../shell/index.ts';
 import { withOperator } from './operator.ts';
-import { lengthOf, once } from './option-values.ts';
-import { warnOfHolds, warnOfOtherPauses } from './resume-warnings.ts';
+import { parseForOption, once } from './option-values.ts';
+import { warnAfterResume, warnOfOtherPauses } from './resume-warnings.ts';
 
 const targetOptions = {
   '--host <host>': { help: 'a host, by ID or name', collect: once },
@@ -32,8 +32,8 @@ const targetOptions = {
   '--reason <text>': 'reason, shown by "status" and "history"',
 };
 
-export const orderVerbs = [
-  verb({
+export const operatorCommands = [
+  defineCommand({
     usage: 'pause',
     summary: 'pause reboots for a host, group, version or the fleet',
     place: 'first',
@@ -49,7 +49,7 @@ export const orderVerbs = [
 lockstep reboot pause --group web --reason 'the sale is on' --for 14d
 lockstep reboot pause --os-version 6.1.0-32-amd64 --reason 'breaks the RAID driver'
 lockstep reboot pause --all`,
-    parse: (options) => ({ ...options, time: lengthOf(options.for) }),
+    parse: (options) => ({ ...options, time: parseForOption(options.for) }),
     run(context, { for: length, time, ...target }) {
       const paused = length === undefined ? 'is paused' : `is paused for ${length}`;
       const onLonger = (earlier: Order): void =>
@@ -57,17 +57,17 @@ lockstep reboot pause --all`,
           context.io,
           `an existing, longer pause by ${printableText(orderText(earlier))} remains in effect; to shorten it, resume first`,
         );
-      return toTarget(context, target, {
+      return sendToTarget(context, target, {
         order: 'pause',
         send: async (operator, scope, reason) => {
           await operator.pause(scope, reason, { ...time, onLonger });
-          if (target.osVersion !== undefined) await warnOfUnstoppedHosts(context, operator);
+          if (target.osVersion !== undefined) await warnOfUnpausedHosts(context, operator);
         },
         done: `${paused}; hosts that have not gone down yet will release their slots`,
       });
     },
   }),
-  verb({
+  defineCommand({
     usage: 'resume',
     summary: 'resume paused, halted or blocked reboots',
     place: 'first',
@@ -82,7 +82,7 @@ lockstep reboot pause --all`,
 lockstep reboot resume --group web
 lockstep reboot resume --all --reason 'the image is fixed'`,
     run: (context, target) =>
-      toTarget(context, target, {
+      sendToTarget(context, target, {
         order: 'resume',
         send: async (operator, scope, reason) => {
           if (scope !== 'fleet' && !('group' in scope)) return operator.resume(scope, reason);
@@ -90,13 +90,13 @@ lockstep reboot resume --all --reason 'the image is fixed'`,
           const status = () => operator.status().catch(() => undefined);
           const before = scope === 'fleet' ? await status() : undefined;
           await operator.resume(scope, reason);
-          warnOfHolds(context.io, scope, { before, after: await status() });
+          warnAfterResume(context.io, scope, { before, after: await status() });
         },
         onLabelled: (hosts) => warnOfOtherPauses(context.io, hosts),
         done: 'is resumed',
       }),
   }),
-  verb({
+  defineCommand({
     usage: 'now [host]',
     summary: 'reboot a host next, or every host in a group once',
     place: 'first',
@@ -131,12 +131,12 @@ lockstep reboot now web-1 --reason 'CVE-2027-1234' --ignore-windows`,
           '--ignore-windows requires --reason, which is recorded in the history',
         );
       }
-      return { host, order, time: lengthOf(length) };
+      return { host, order, time: parseForOption(length) };
     },
     run: (context, { host, group, order, time }) =>
-      host === undefined ? groupNow(context, group, order) : hostNow(context, host, order, time),
+      host === undefined ? rebootGroupNow(context, group, order) : rebootHostNow(context, host, order, time),
   }),
-  verb({
+  defineCommand({
     usage: 'release <host>',
     summary: 'release a slot on behalf of a stuck host',
     description:
@@ -153,12 +153,12 @@ lockstep reboot release web-1 --reason 'its board is broken'`,
     },
     run(context, { host, reason }) {
       const done = 'no longer holds a slot';
-      return toHost(context, host, { order: 'release', reason, done }, (operator, id) =>
+      return sendToHost(context, host, { order: 'release', reason, done }, (operator, id) =>
         operator.release(id, reason),
       );
     },
   }),
-  verb({
+  defineCommand({
     usage: 'confirm <host>',
     summary: 'accept a rejected machine as the host',
     description:
@@ -184,7 +184,7 @@ lockstep reboot confirm web-1 --reason 'it has a new mainboard'`,
         };
       }),
   }),
-  verb({
+  defineCommand({
     usage: 'decommission <host>',
     summary: 'remove a host permanently and release its slot',
     description:
@@ -197,7 +197,7 @@ lockstep reboot confirm web-1 --reason 'it has a new mainboard'`,
 lockstep reboot decommission web-1 --reason 'scaled down'`,
     run(context, { host, reason = '' }) {
       const done = 'was decommissioned; its record and any slot were removed';
-      return toHost(
+      return sendToHost(
         context,
         host,
         { order: 'decommission', reason, done },
@@ -205,9 +205,9 @@ lockstep reboot decommission web-1 --reason 'scaled down'`,
           const status = await operator.status().catch(() => undefined);
           await operator.decommission(id, reason);
           if (status?.hosts.some((one) => one.id === id && one.via === 'agent' && one.isAlive)) {
-            const cure =
+            const remedy =
               'disable lockstep-reboot-agent.service on the host, then run this command again';
-            warn(context.io, `its agent is still running, so the host will rejoin; ${cure}`);
+            warn(context.io, `its agent is still running, so the host will rejoin; ${remedy}`);
           }
         },
       );
@@ -221,12 +221,12 @@ const hostsShownMax = 10;
  * Lists the hosts that pausing a version doesn't affect, because they don't report their next
  * version.
  */
-async function warnOfUnstoppedHosts({ io }: Context, operator: Operator): Promise<void> {
+async function warnOfUnpausedHosts({ io }: Context, operator: Operator): Promise<void> {
   const { hosts } = await operator.status();
   const names = hosts
     .filter(({ knowsTarget, request }) => {
-      const hasTold = (request?.target ?? request?.targetFault) !== undefined;
-      return knowsTarget !== true && !hasTold;
+      const hasReported = (request?.target ?? request?.targetFault) !== undefined;
+      return knowsTarget !== true && !hasReported;
     })
     .map(({ id, name = id }) => name);
   if (names.length === 0) return;
@@ -234,11 +234,11 @@ async function warnOfUnstoppedHosts({ io }: Context, operator: Operator): Promis
   const list = printableText(names.slice(0, hostsShownMax).join(', ')) + more;
   warn(
     io,
-    `this pause may not affect ${counted(names.length, 'host')} whose next version is unknown: ${list}; pause their groups instead, or start their agents with --target-command`,
+    `this pause may not affect ${pluralize(names.length, 'host')} whose next version is unknown: ${list}; pause their groups instead, or start their agents with --target-command`,
   );
 }
 
-interface TargetOrder {
+interface TargetRequest {
   readonly order: string;
   readonly send: (operator: Operator, scope: Scope, reason: string) => Promise<void>;
   /** Called after the request with the hosts that match `--label`, in their previous state. */
@@ -246,10 +246,10 @@ interface TargetOrder {
   readonly done: string;
 }
 
-async function toTarget(
+async function sendToTarget(
   context: Context,
   options: OptionsOf<typeof targetOptions>,
-  { order, send, onLabelled, done }: TargetOrder,
+  { order, send, onLabelled, done }: TargetRequest,
 ): Promise<Answer> {
   const { all = false, group, host, osVersion: version, label, reason = '' } = options;
   const { hostsWith, labelsOf } = await import('./labels.ts');
@@ -290,17 +290,17 @@ async function toTarget(
   return { json: value, text: `${title} ${done}\n` };
 }
 
-interface NowOrder {
+interface ManualReboot {
   readonly reason: string;
   /** `--for` as typed. */
   readonly length: string | undefined;
   readonly ignoresWindows: boolean;
 }
 
-async function groupNow(
+async function rebootGroupNow(
   context: Context,
   group: string,
-  { reason, length, ignoresWindows }: NowOrder,
+  { reason, length, ignoresWindows }: ManualReboot,
 ): Promise<Answer> {
   const name = printableText(group);
   if (ignoresWindows) {
@@ -308,29 +308,29 @@ async function groupNow(
       `--ignore-windows only applies to a single host; for a group, also run: lockstep reboot groups open ${name} --reason WHY`,
     );
   }
-  const time = lengthOf(length);
+  const time = parseForOption(length);
   const hosts = await withOperator(context, async (operator) => {
-    const ordered = await operator.nowInGroup(group, reason, time);
-    const isOrdered = new Set(ordered);
+    const requested = await operator.nowInGroup(group, reason, time);
+    const requestedIds = new Set(requested);
     const status = await operator.status().catch(() => undefined);
     for (const host of status?.hosts ?? []) {
-      if (host.group !== group || host.via !== 'agent' || isOrdered.has(host.id)) continue;
+      if (host.group !== group || host.via !== 'agent' || requestedIds.has(host.id)) continue;
       warn(
         context.io,
         printableText(`skipped ${host.name ?? host.id} because it already holds a slot`),
       );
     }
-    return ordered;
+    return requested;
   });
-  const line = `${counted(hosts.length, 'host')} in ${name} will reboot once; limits, windows, pauses and checks still apply`;
+  const line = `${pluralize(hosts.length, 'host')} in ${name} will reboot once; limits, windows, pauses and checks still apply`;
   return { json: { order: 'now', group, hosts, reason }, text: [line] };
 }
 
-async function hostNow(
+async function rebootHostNow(
   context: Context,
   host: string,
-  { reason, length, ignoresWindows }: NowOrder,
-  time: ReturnType<typeof lengthOf>,
+  { reason, length, ignoresWindows }: ManualReboot,
+  time: ReturnType<typeof parseForOption>,
 ): Promise<Answer> {
   const { policyDefaults } = await import('@lockstep/reboot-coordinator/internal/policy');
   const rules = ignoresWindows ? 'limits, pauses' : 'limits, windows, pauses';
@@ -340,12 +340,12 @@ async function hostNow(
   const until =
     end === undefined ? '' : `; the request expires if no slot is granted within ${end}`;
   const done = `will reboot next in its group; ${rules} and checks still apply${until}`;
-  return toHost(context, host, { order: 'now', reason, done }, async (operator, id) => {
+  return sendToHost(context, host, { order: 'now', reason, done }, async (operator, id) => {
     const status = await operator.status().catch(() => undefined);
     const known = status?.hosts.find((one) => one.id === id);
     const { paused, grant, whyNot = [] } = known ?? {};
-    const red = known && redCheckOf(known);
-    if (red !== undefined && grant === undefined) await agreeToRed(context, host, red);
+    const failingCheck = known && redCheckOf(known);
+    if (failingCheck !== undefined && grant === undefined) await confirmUnhealthy(context, host, failingCheck);
     await operator.now(id, reason, { ignoresWindows, ...time });
     const stops = ['version_blocked', 'breaker_open', 'canary'];
     for (const { message } of whyNot.filter(({ kind }) => stops.includes(kind)))
@@ -360,23 +360,23 @@ async function hostNow(
 }
 
 /** @throws Error if the user says no. */
-async function agreeToRed({ io }: Context, host: string, why: string): Promise<void> {
+async function confirmUnhealthy({ io }: Context, host: string, why: string): Promise<void> {
   const risk = 'it will reboot even if other hosts are down or it is still serving traffic';
   warn(io, printableText(`${host} is failing a check, so ${risk}: ${why}`));
-  if (io.stdin.isTTY === true && !(await isAffirmed(io, 'Continue?')))
+  if (io.stdin.isTTY === true && !(await askYesNo(io, 'Continue?')))
     throw new Error('no reboot was requested');
 }
 
-interface HostOrder {
+interface HostRequest {
   readonly order: string;
   readonly reason: string;
   readonly done: string;
 }
 
-async function toHost(
+async function sendToHost(
   context: Context,
   host: string,
-  { order, reason, done }: HostOrder,
+  { order, reason, done }: HostRequest,
   send: (operator: Operator, id: string) => Promise<void>,
 ): Promise<Answer> {
   const id = await withOperator(context, async (operator) => {

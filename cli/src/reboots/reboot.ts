@@ -4,11 +4,11 @@ import { agentRole } from './agent/agent-role.ts';
 import { fleetlock } from './fleetlock/fleetlock.ts';
 import { serve } from './fleetlock/serve.ts';
 import { history } from './history.ts';
-import { importVerb } from './import.ts';
-import { orderVerbs } from './orders.ts';
+import { importCommand } from './import.ts';
+import { operatorCommands } from './orders.ts';
 import { fleet, groups } from './policies/policies.ts';
-import { setUpVerbs } from './set-up/set-up.ts';
-import { statusVerbs } from './status/status.ts';
+import { setupCommands } from './set-up/set-up.ts';
+import { statusCommands } from './status/status.ts';
 
 export const reboot = group({
   name: 'reboot',
@@ -19,10 +19,10 @@ export const reboot = group({
     'only as long as rebooted hosts come back healthy. An agent on each host requests a ' +
     "slot and releases it once the host's checks pass. HOST is a host's ID or name.",
   verbs: {
-    'Set up:': setUpVerbs,
+    'Set up:': setupCommands,
     'Set policies:': [groups, fleet],
-    'Inspect:': [...statusVerbs, history],
-    'Intervene:': orderVerbs,
-    'Run agents and servers:': [agent, agentRole, endTrialBoots, serve, fleetlock, importVerb],
+    'Inspect:': [...statusCommands, history],
+    'Intervene:': operatorCommands,
+    'Run agents and servers:': [agent, agentRole, endTrialBoots, serve, fleetlock, importCommand],
   },
 });

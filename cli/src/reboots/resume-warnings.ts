@@ -3,15 +3,15 @@ import type { FleetStatus, GroupStatus, HostStatus } from '@lockstep/reboot-coor
 import { orderText } from '@lockstep/reboot-coordinator/internal/description';
 import { type Io, printableText, warn } from '../shell/index.ts';
 
-type Wide = 'fleet' | { readonly group: string };
+type GroupOrFleet = 'fleet' | { readonly group: string };
 
 /**
  * Lists the pauses, blocks and halts that remain and, given `before`, the halted rollouts that were
  * resumed.
  */
-export function warnOfHolds(
+export function warnAfterResume(
   io: Io,
-  scope: Wide,
+  scope: GroupOrFleet,
   { before, after }: Readonly<Record<'before' | 'after', FleetStatus | undefined>>,
 ): void {
   if (after === undefined) return;
@@ -41,14 +41,14 @@ export function warnOfOtherPauses(io: Io, hosts: readonly HostStatus[]): void {
   const names = new Map<string, string[]>();
   for (const { id, name = id, paused } of hosts) {
     if (paused === undefined) continue;
-    const order = orderText(paused);
-    const others = names.get(order) ?? [];
+    const pausedBy = orderText(paused);
+    const others = names.get(pausedBy) ?? [];
     others.push(name);
-    names.set(order, others);
+    names.set(pausedBy, others);
   }
   if (names.size < 2) return;
-  for (const [order, [first, ...others]] of names) {
+  for (const [pausedBy, [first, ...others]] of names) {
     const who = others.length === 0 ? first : `${first} and ${others.length} more`;
-    warn(io, printableText(`resumed ${who}, previously paused by ${order}`));
+    warn(io, printableText(`resumed ${who}, previously paused by ${pausedBy}`));
   }
 }

@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline';
 import { parseAddress, shellQuoted } from '@lockstep/client/internal/base';
 import { type Context, exitCodes, print, warn } from '../shell/index.ts';
 import { listenFault } from '../shell/listen-fault.ts';
-import { ownCommand, ownScript } from '../shell/own-command.ts';
+import { cliInvocation, cliScript } from '../shell/own-command.ts';
 import type { PlannedMember } from './dev-members.ts';
 
 const restartMsMin = 1_000;
@@ -62,7 +62,7 @@ class LocalCluster {
   readonly #dataDir: string;
   readonly #restart: boolean;
   readonly #children = new Map<string, Child>();
-  readonly #pauses = new Set<NodeJS.Timeout>();
+  readonly #restartTimers = new Set<NodeJS.Timeout>();
   #stopping = false;
   #fail: (error: Error) => void = () => {};
   /** Rejects if a member cannot be restarted. */
@@ -85,7 +85,7 @@ class LocalCluster {
     const { io } = this.#context;
     const endpoints = members.map(({ address }) => address).join(',');
     const [first] = this.#children.values();
-    const command = ownCommand(io.env);
+    const command = cliInvocation(io.env);
     await print(
       io,
       `\nThe cluster is up. Press Ctrl-C to stop all members.
@@ -128,18 +128,18 @@ In another shell:
       const words = this.#commandLine(member).map(shellQuoted).join(' ');
       warn(
         io,
-        `member ${member.name} exited (${how}); to start it again:\n  ${ownCommand(io.env)} ${words}`,
+        `member ${member.name} exited (${how}); to start it again:\n  ${cliInvocation(io.env)} ${words}`,
       );
       return;
     }
     warn(io, `member ${member.name} exited (${how}); restarting it in ${pauseMs / 1000} s`);
     const pause = setTimeout(() => {
-      this.#pauses.delete(pause);
+      this.#restartTimers.delete(pause);
       this.#run(member, Math.min(2 * pauseMs, restartMsMax)).catch((error: Error) => {
         if (!this.#stopping) this.#fail(error);
       });
     }, pauseMs);
-    this.#pauses.add(pause);
+    this.#restartTimers.add(pause);
   }
 
   #commandLine({ name, flags }: PlannedMember): string[] {
@@ -148,12 +148,12 @@ In another shell:
 
   async stop(): Promise<void> {
     this.#stopping = true;
-    for (const pause of this.#pauses) clearTimeout(pause);
+    for (const pause of this.#restartTimers) clearTimeout(pause);
     await Promise.all([...this.#children.values()].map((child) => child.stop()));
   }
 }
 
-interface Ended {
+interface ChildExit {
   /** "signal SIGKILL" or "exit code 1". */
   readonly how: string;
   readonly wasReady: boolean;
@@ -163,7 +163,7 @@ interface Child {
   readonly pid: number | undefined;
   /** Resolves when the member is ready. Rejects with its last line of output if it exits before. */
   readonly ready: Promise<void>;
-  readonly ended: Promise<Ended>;
+  readonly ended: Promise<ChildExit>;
   /** Sends SIGTERM, then SIGKILL after a timeout, and waits for the process to exit. */
   stop(): Promise<void>;
 }
@@ -175,7 +175,7 @@ function startChild(
   args: readonly string[],
   { line }: { readonly line: (line: string) => void },
 ): Child {
-  const script = ownScript();
+  const script = cliScript();
   const command = script === undefined ? [] : [...process.execArgv, script];
   const process_ = spawn(process.execPath, [...command, ...args], {
     // Standard output only has instructions for users; log messages are on standard error.
@@ -191,7 +191,7 @@ function startChild(
       line(text);
     });
   }
-  const ended = new Promise<Ended>((resolve, reject) => {
+  const ended = new Promise<ChildExit>((resolve, reject) => {
     process_.once('error', reject);
     // Unlike 'exit', 'close' is emitted after the last output.
     process_.once('close', (code, signal) => {

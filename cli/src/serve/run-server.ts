@@ -2,10 +2,10 @@ import { resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { shellQuoted } from '@lockstep/client/internal/base';
 import type { GatewayConfig, MemberConfig } from '@lockstep/server/internal/config';
-import { answerAlive } from '../shell/alive.ts';
+import { serveLiveness } from '../shell/alive.ts';
 import { type Answer, type Context, exitCodes, type Io, warn } from '../shell/index.ts';
 import { onReload } from '../shell/on-reload.ts';
-import { ownCommand } from '../shell/own-command.ts';
+import { cliInvocation } from '../shell/own-command.ts';
 import { SystemdNotifications } from '../systemd/notifications.ts';
 import { checkedGateway, checkedStart } from './check.ts';
 import { optimiseEarly } from './early-optimisation.ts';
@@ -26,7 +26,7 @@ export async function runServer({ io }: Context, options: MemberOptions): Promis
   for (const warning of given.warnings) warn(io, warning);
   const isCheck = options.check === true;
   // Joining a cluster and reading a large store can take long.
-  if (!isCheck) answerAlive();
+  if (!isCheck) serveLiveness();
   if ('gateway' in given) {
     const { gateway } = given;
     if (isCheck) return { text: await checkedGateway(io, gateway) };
@@ -49,7 +49,7 @@ export async function runServer({ io }: Context, options: MemberOptions): Promis
   });
 }
 
-interface Running {
+interface RunningServer {
   readonly clientAddress: string;
   readonly peerAddress?: string;
   readonly ready: Promise<void>;
@@ -58,16 +58,16 @@ interface Running {
   stop(): Promise<void>;
 }
 
-interface Plan<Server extends Running> {
+interface ServerPlan<Server extends RunningServer> {
   readonly kind: 'member' | 'gateway';
   start(): Promise<Server>;
   /** Returns the text for a terminal. */
   greetingOf(server: Server): string;
 }
 
-async function runUntilStopped<Server extends Running>(
+async function runUntilStopped<Server extends RunningServer>(
   io: Io,
-  { kind, start, greetingOf }: Plan<Server>,
+  { kind, start, greetingOf }: ServerPlan<Server>,
 ): Promise<number> {
   const stopping = new AbortController();
   const stopped = new Promise<'stop'>((done) => {
@@ -130,7 +130,7 @@ function onStop(io: Io, stopping: AbortController): () => void {
   };
 }
 
-async function withinTime(kind: Plan<Running>['kind'], stop: Promise<void>): Promise<void> {
+async function withinTime(kind: ServerPlan<RunningServer>['kind'], stop: Promise<void>): Promise<void> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
     const safe = kind === 'member' ? ' (its data is safe)' : '';
@@ -161,7 +161,7 @@ ${firstSteps(clientTls, clientAddress, env)}`;
 }
 
 function firstSteps(tls: ClientTls, clientAddress: string, env: Io['env']): string {
-  const command = ownCommand(env);
+  const command = cliInvocation(env);
   // Browsers reject the wildcard address.
   const address = clientAddress.replace(/^(0\.0\.0\.0|\[::\]):/, '127.0.0.1:');
   const url = `${tls === undefined ? 'http' : 'https'}://${address}`;

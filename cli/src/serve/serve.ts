@@ -1,13 +1,13 @@
 import { etcdFlagWords } from '@lockstep/server/internal/etcd-flags';
-import { type OptionRow, programOf, verb, wholeNumber } from '../shell/index.ts';
+import { type OptionRow, programOf, defineCommand, wholeNumber } from '../shell/index.ts';
 import { planMembers } from './dev-members.ts';
 import type { MemberOptions } from './member-config.ts';
 import { serveFlags } from './serve-flags.ts';
 
 const etcdOption: OptionRow = { help: '', hidden: true };
 
-export const serveVerbs = [
-  verb({
+export const serveCommands = [
+  defineCommand({
     usage: 'serve',
     summary: 'run a cluster member or an etcd gateway',
     connects: false,
@@ -42,7 +42,7 @@ lockstep serve --check --upstream http://etcd-1:2379,http://etcd-2:2379`,
       return runServer(context, { ...options, discoverySrv, discoverySrvName });
     },
   }),
-  verb({
+  defineCommand({
     usage: 'dev',
     summary: 'run a local cluster for development',
     connects: false,

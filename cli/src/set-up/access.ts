@@ -1,7 +1,7 @@
 import type { Context } from '../shell/index.ts';
 
 /** How a host reaches a store. */
-export interface Access {
+export interface StoreAccess {
   readonly endpoints: readonly string[];
   /** In PEM. Missing if the store has no TLS, or a public certificate. */
   readonly ca?: string | undefined;
@@ -16,7 +16,7 @@ const loginMsMax = 20_000;
  * Returns a context that connects with these settings. It keeps the client certificate, which they
  * never include.
  */
-export function contextOf(context: Context, { endpoints, ca, login }: Access): Context {
+export function contextOf(context: Context, { endpoints, ca, login }: StoreAccess): Context {
   const tls = (): ReturnType<Context['tls']> => {
     const { cert, key } = context.tls() ?? {};
     return (ca ?? cert) === undefined ? undefined : { ca, cert, key };

@@ -1,14 +1,14 @@
 /** The first host's secrets: the environment file with root's credentials, and the CA. */
 import { type Authority, readAuthority } from '../certificates/certificate.ts';
-import type { Access } from './access.ts';
-import { Changes, type PlannedFile, readIfAny, secretMode } from './changes.ts';
+import type { StoreAccess } from './access.ts';
+import { HostChanges, type PlannedFile, readIfAny, secretMode } from './changes.ts';
 import type { Machine } from './machine.ts';
 import { parseMemberAddress } from './member-address.ts';
 import type { Paths } from './paths.ts';
 import { assignment, isMarked, variablesIn } from './settings-file.ts';
 
 /** Returns undefined if no `init` has written the file. The host's own member is the first endpoint. */
-export async function adminAccess(paths: Paths): Promise<Access | undefined> {
+export async function adminAccess(paths: Paths): Promise<StoreAccess | undefined> {
   const text = await readIfAny(paths.admin);
   if (!isMarked(text)) return undefined;
   const { LOCKSTEP_ENDPOINTS = '', LOCKSTEP_USER: name = 'root', ...others } = variablesIn(text);
@@ -44,7 +44,7 @@ export async function forgetEndpoint(machine: Machine, peerAddress: string): Pro
   );
   if (others.length === endpoints.length || others.length === 0) return false;
   const file = await adminFile(machine.paths, others);
-  await Changes.make(machine, (changes) => changes.write(file));
+  await HostChanges.make(machine, (changes) => changes.write(file));
   return true;
 }
 

@@ -24,7 +24,7 @@ export function readIfAny(path: string): Promise<string | undefined> {
 }
 
 /** The changes that a command makes to its host, which are rolled back if the command fails. */
-export class Changes {
+export class HostChanges {
   readonly written: string[] = [];
   readonly #machine: Machine;
   readonly #undo: (() => Promise<unknown>)[] = [];
@@ -35,9 +35,9 @@ export class Changes {
 
   static async make<Result>(
     machine: Machine,
-    work: (changes: Changes) => Promise<Result>,
+    work: (changes: HostChanges) => Promise<Result>,
   ): Promise<Result> {
-    const changes = new Changes(machine);
+    const changes = new HostChanges(machine);
     try {
       return await work(changes);
     } catch (error) {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { localClusterHint } from './local-cluster-hint.ts';
 import { pathsBelow } from './paths.ts';
-import { markOf } from './settings-file.ts';
+import { markerOf } from './settings-file.ts';
 
 test('only a host that was set up by init or join gets a hint about admin.env', (t) => {
   const root = mkdtempSync(join(tmpdir(), 'lockstep-'));
@@ -15,7 +15,7 @@ test('only a host that was set up by init or join gets a hint about admin.env', 
   assert.equal(localClusterHint(paths), undefined);
   writeFileSync(paths.member, 'name: a');
   assert.equal(localClusterHint(paths), undefined);
-  writeFileSync(paths.member, markOf('member join'));
+  writeFileSync(paths.member, markerOf('member join'));
   assert.match(localClusterHint(paths), /a host that has .*admin\.env/);
   writeFileSync(paths.admin, '');
   assert.match(localClusterHint(paths), /run "\. .*admin\.env"/);

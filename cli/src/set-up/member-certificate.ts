@@ -9,14 +9,14 @@ import {
   type Authority,
   type CertificateOptions,
   certify,
-  type Issued,
+  type IssuedCertificate,
   isHostName,
   issue,
 } from '../certificates/certificate.ts';
 import { UsageError } from '../shell/index.ts';
 import { type PlannedFile, publicMode, readIfAny } from './changes.ts';
 import { type MemberAddress, parseMemberAddress } from './member-address.ts';
-import { addressIn, ofMember } from './member-files.ts';
+import { addressIn, ownedByMember } from './member-files.ts';
 import type { Paths } from './paths.ts';
 
 /** For clients behind an SSH tunnel. A peer checks the address that it dialed, so these names don't affect it. */
@@ -70,7 +70,7 @@ export function memberCertificate(
   ca: Authority,
   { host }: MemberAddress,
   names: readonly string[],
-): Issued {
+): IssuedCertificate {
   return issue(ca, optionsFor(ca, [canonical(host) ?? host, ...names]));
 }
 
@@ -93,7 +93,7 @@ export function certificateFiles(
 ): PlannedFile[] {
   return [
     { path: paths.memberCert, text: cert, mode: publicMode },
-    ...(key === undefined ? [] : [{ path: paths.memberKey, text: key, ...ofMember }]),
+    ...(key === undefined ? [] : [{ path: paths.memberKey, text: key, ...ownedByMember }]),
   ];
 }
 

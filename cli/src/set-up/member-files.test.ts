@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { rawFromYaml } from '@lockstep/server/internal/config';
 import { parseMemberAddress } from './member-address.ts';
-import { addressIn, hasOwnSettings, settingsFile } from './member-files.ts';
+import { addressIn, hasCustomSettings, settingsFile } from './member-files.ts';
 import { pathsBelow } from './paths.ts';
 
 const packaged = readFileSync(
@@ -43,7 +43,7 @@ test('a member that moves gets new addresses, and keeps its other settings', asy
 test("the package's file is replaced, except for a data directory that was chosen in it", async () => {
   assert.equal(written('10.0.0.1', packaged), written('10.0.0.1'));
   const chosen = packaged.replace('/var/lib/lockstep', '/srv/ssd');
-  assert.equal(hasOwnSettings(chosen), false);
+  assert.equal(hasCustomSettings(chosen), false);
   const expected = { ...(await parsed(written('10.0.0.1'))), dataDir: '/srv/ssd' };
   assert.deepEqual(await parsed(written('10.0.0.1', chosen)), expected);
 });

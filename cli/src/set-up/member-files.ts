@@ -3,14 +3,14 @@ import { formatAddress, parseAddress } from '@lockstep/client/internal/base';
 import { type PlannedFile, publicMode, secretMode } from './changes.ts';
 import type { MemberAddress } from './member-address.ts';
 import type { Paths } from './paths.ts';
-import { activeLines, isMarked, markIn, markOf } from './settings-file.ts';
+import { activeLines, isMarked, markerIn, markerOf } from './settings-file.ts';
 
-export const ofMember = { mode: secretMode, owner: 'lockstep' };
+export const ownedByMember = { mode: secretMode, owner: 'lockstep' };
 export const packagedDataDir = '/var/lib/lockstep';
 const packagedLines = [`data-dir: ${packagedDataDir}`, 'listen: 127.0.0.1:2379'];
 
 /** Returns whether the settings differ from those of the package. An operator may choose the disk beforehand. */
-export function hasOwnSettings(settings: string | undefined): boolean {
+export function hasCustomSettings(settings: string | undefined): boolean {
   return activeLines(settings).some(
     (line) => !packagedLines.includes(line) && keyOf(line) !== 'data-dir',
   );
@@ -48,9 +48,9 @@ export function settingsFile(
     'peer-key-file': paths.memberKey,
     'peer-trusted-ca-file': paths.ca,
   };
-  const isOurs = isMarked(earlier) && hasOwnSettings(earlier);
+  const isOurs = isMarked(earlier) && hasCustomSettings(earlier);
   const kept = entriesIn(earlier).filter((entry) =>
-    isOurs ? markIn(entry) === undefined : /^[^#\s]/.test(entry) && !packagedLines.includes(entry),
+    isOurs ? markerIn(entry) === undefined : /^[^#\s]/.test(entry) && !packagedLines.includes(entry),
   );
   const missing = Object.entries(defaults).filter(
     ([key]) => !isOurs && !kept.map(keyOf).includes(key),
@@ -65,7 +65,7 @@ export function settingsFile(
     value === undefined ? [] : `${key}: ${JSON.stringify(value)}`,
   );
   const others = kept.filter((entry) => !Object.hasOwn(changes, keyOf(entry)));
-  const mark = markOf(join === undefined ? 'member init' : 'member join');
+  const mark = markerOf(join === undefined ? 'member init' : 'member join');
   return {
     path: paths.member,
     text: [mark, ...written, ...others, ''].join('\n'),

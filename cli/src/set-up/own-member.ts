@@ -7,13 +7,13 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Auth, LockstepError, UnauthenticatedError } from '@lockstep/client';
 import { bootstrapCluster, hasMemberData } from '@lockstep/server/internal/start';
-import { createAuthority, type Issued } from '../certificates/certificate.ts';
-import { type Context, isSilence, UsageError, withClient } from '../shell/index.ts';
+import { createAuthority, type IssuedCertificate } from '../certificates/certificate.ts';
+import { type Context, isUnanswered, UsageError, withClient } from '../shell/index.ts';
 import { listenFault } from '../shell/listen-fault.ts';
-import { soleConfigOf } from '../snapshots/restore.ts';
-import { type Access, contextOf } from './access.ts';
+import { singleMemberConfig } from '../snapshots/restore.ts';
+import { type StoreAccess, contextOf } from './access.ts';
 import { adminAccess, adminFile, authorityIn, outdatedPassword } from './admin-file.ts';
-import { type Changes, type PlannedFile, publicMode, readIfAny, secretMode } from './changes.ts';
+import { type HostChanges, type PlannedFile, publicMode, readIfAny, secretMode } from './changes.ts';
 import { dataDirOf, namesIn, prepareDataDir } from './data-directory.ts';
 import {
   hasExited,
@@ -39,19 +39,19 @@ import {
   parseTlsSans,
   untilServed,
 } from './member-certificate.ts';
-import { addressIn, hasOwnSettings, nameIn, ofMember, settingsFile } from './member-files.ts';
+import { addressIn, hasCustomSettings, nameIn, ownedByMember, settingsFile } from './member-files.ts';
 import { newMembershipRecord, pastMembership } from './membership-record.ts';
 import type { Paths } from './paths.ts';
-import { assignment, isMarked, markIn, markOf } from './settings-file.ts';
+import { assignment, isMarked, markerIn, markerOf } from './settings-file.ts';
 
 export interface MemberOptions {
   readonly address?: string | undefined;
   readonly tlsSan?: readonly string[] | undefined;
 }
 
-export interface OwnMember {
+export interface LocalMember {
   /** How root reaches the member. */
-  readonly access: Access;
+  readonly access: StoreAccess;
   /** Empty if an earlier `init` has written them. */
   readonly files: readonly PlannedFile[];
   /** If an existing member needs additional names, its extended certificate. */
@@ -74,12 +74,12 @@ export async function planMember(
   machine: Machine,
   { address: given, tlsSan }: MemberOptions,
   withOtherStore: string,
-): Promise<OwnMember> {
+): Promise<LocalMember> {
   const names = parseTlsSans(tlsSan);
   const { paths } = machine;
   const [settings, access] = [await readIfAny(paths.member), await adminAccess(paths)];
   const dataDir = await dataDirOf(paths);
-  const hasSettings = hasOwnSettings(settings);
+  const hasSettings = hasCustomSettings(settings);
   // The admin file is written last.
   if (access !== undefined) {
     if (!hasSettings) {
@@ -92,7 +92,7 @@ export async function planMember(
     await checkSameAddress(paths, access, given);
     return { access, files: [], extension: await planExtension(paths, names), hasData };
   }
-  if (markIn(settings) === 'member join')
+  if (markerIn(settings) === 'member join')
     throw new Error(
       'this host has already joined a cluster, so nothing was changed; to add a DNS name, run "lockstep member invite ADDRESS --tls-san NAME" on the host with the CA key, and pass the invitation to join',
     );
@@ -122,7 +122,7 @@ async function planExtension(paths: Paths, names: readonly string[]): Promise<Pl
 
 /** @throws Error unless this member is known to have always been alone, because other members may still be serving. */
 async function checkWasAlone(paths: Paths, settings: string | undefined): Promise<void> {
-  const past = markIn(settings) === 'member join' ? 'multiple' : await pastMembership(paths);
+  const past = markerIn(settings) === 'member join' ? 'multiple' : await pastMembership(paths);
   if (past === 'single') return;
   const lines = [
     `this member has no data and its cluster ${past === 'multiple' ? 'has had' : 'may have'} other members, so nothing was changed: a new, empty cluster could cause split brain`,
@@ -136,11 +136,11 @@ async function checkWasAlone(paths: Paths, settings: string | undefined): Promis
 }
 
 /** Plans the member for the backup of a lost store. It has the CA of that store, which the clients trust. */
-export async function planSuccessor(
+export async function planRestoredMember(
   machine: Machine,
   { address: given, tlsSan }: MemberOptions,
-  kept: Access,
-): Promise<OwnMember> {
+  kept: StoreAccess,
+): Promise<LocalMember> {
   const { paths } = machine;
   const names = [...(await addedNames(paths)), ...parseTlsSans(tlsSan)];
   const ca = await authorityIn(paths);
@@ -152,7 +152,7 @@ export async function planSuccessor(
   );
   const endpoints = [address.client];
   const files = [
-    ...loginFiles(paths, memberCertificate(ca, address, names), kept.login?.password ?? ''),
+    ...credentialFiles(paths, memberCertificate(ca, address, names), kept.login?.password ?? ''),
     await adminFile(paths, endpoints),
     firstSettings(paths, address, settings),
   ];
@@ -174,7 +174,7 @@ async function freeAddress(given: string | undefined, ifTaken: string): Promise<
 }
 
 /** Returns whether these endpoints name the member that an earlier `init` has started here. */
-export async function isOwnMember(paths: Paths, endpoints: readonly string[]): Promise<boolean> {
+export async function isLocalMember(paths: Paths, endpoints: readonly string[]): Promise<boolean> {
   // A dry run may lack permission to read the file.
   const access = await adminAccess(paths).catch(() => undefined);
   return access !== undefined && access.endpoints[0] === endpoints[0];
@@ -182,7 +182,7 @@ export async function isOwnMember(paths: Paths, endpoints: readonly string[]): P
 
 async function checkSameAddress(
   paths: Paths,
-  { endpoints }: Access,
+  { endpoints }: StoreAccess,
   given: string | undefined,
 ): Promise<void> {
   const isGiven = (endpoint: string): boolean =>
@@ -199,7 +199,7 @@ function newMember(
   address: MemberAddress,
   names: readonly string[],
   settings: string | undefined,
-): OwnMember {
+): LocalMember {
   const ca = createAuthority('Lockstep members', new Date(Date.now() + certificateMs));
   const password = randomBytes(16).toString('hex');
   const variables = {
@@ -213,9 +213,9 @@ function newMember(
     firstSettings(paths, address, settings),
     { path: paths.ca, text: ca.cert, mode: publicMode },
     { path: paths.caKey, text: ca.key, mode: secretMode },
-    ...loginFiles(paths, memberCertificate(ca, address, names), password),
+    ...credentialFiles(paths, memberCertificate(ca, address, names), password),
     newMembershipRecord(paths),
-    { path: paths.admin, text: marked(admin), mode: secretMode },
+    { path: paths.admin, text: withMarker(admin), mode: secretMode },
   ];
   const login = { name: 'root', password };
   return {
@@ -236,7 +236,7 @@ function firstSettings(
 }
 
 /** Returns the files that the member and root use to authenticate each other. */
-function loginFiles(paths: Paths, certificate: Issued, password: string): PlannedFile[] {
+function credentialFiles(paths: Paths, certificate: IssuedCertificate, password: string): PlannedFile[] {
   const dropIn = [
     '# A new store requires this password from its first request.',
     '[Service]',
@@ -244,18 +244,18 @@ function loginFiles(paths: Paths, certificate: Issued, password: string): Planne
   ];
   return [
     ...certificateFiles(paths, certificate),
-    { path: paths.rootPassword, text: `${password}\n`, ...ofMember },
-    { path: paths.dropIn, text: marked(dropIn), mode: publicMode },
+    { path: paths.rootPassword, text: `${password}\n`, ...ownedByMember },
+    { path: paths.dropIn, text: withMarker(dropIn), mode: publicMode },
   ];
 }
 
-function marked(lines: readonly string[]): string {
-  return [markOf('member init'), ...lines, ''].join('\n');
+function withMarker(lines: readonly string[]): string {
+  return [markerOf('member init'), ...lines, ''].join('\n');
 }
 
-interface Start {
+interface StartOptions {
   readonly machine: Machine;
-  readonly changes: Changes;
+  readonly changes: HostChanges;
   /** The path of a backup that replaces the empty store of a new cluster. */
   readonly restore?: string | undefined;
 }
@@ -265,7 +265,7 @@ async function createCluster({ io }: Context, machine: Machine, file: string | u
   const dataDir = await dataDirOf(machine.paths);
   await prepareDataDir(machine, dataDir);
   // The service doesn't inherit this shell's environment.
-  const config = await soleConfigOf({ ...io, env: {} }, { config: machine.paths.member, dataDir });
+  const config = await singleMemberConfig({ ...io, env: {} }, { config: machine.paths.member, dataDir });
   if (file === undefined) return bootstrapCluster(config);
   const { restoreBackup } = await import('@lockstep/server/backup');
   const { walSegmentBytes: segmentBytes } = config;
@@ -275,8 +275,8 @@ async function createCluster({ io }: Context, machine: Machine, file: string | u
 /** Writes the files, starts the service, and resolves when the member answers. */
 export async function startMember(
   context: Context,
-  { access, files, extension, hasData }: OwnMember,
-  { machine, changes, restore }: Start,
+  { access, files, extension, hasData }: LocalMember,
+  { machine, changes, restore }: StartOptions,
 ): Promise<void> {
   const data = await dataDirOf(machine.paths);
   if (files.length > 0) changes.onFailure(() => machine.run('systemctl', 'daemon-reload'));
@@ -300,7 +300,7 @@ export async function startMember(
       break;
     } catch (error) {
       if (error instanceof UnauthenticatedError) throw outdatedPassword(machine.paths, error);
-      if (!(error instanceof LockstepError) || !(error.retryable || isSilence(error))) throw error;
+      if (!(error instanceof LockstepError) || !(error.retryable || isUnanswered(error))) throw error;
       if (Date.now() >= end || (await hasExited(machine, memberUnit))) {
         const log = await logOf(machine, memberUnit);
         throw new Error(

@@ -10,7 +10,7 @@ import { askPassword, type Io } from '../shell/index.ts';
 const bytesMax = 256 * 1024;
 
 /** The gzip checksum detects a truncated or altered token. */
-export function encodeWord(prefix: string, value: object): string {
+export function encodeSecret(prefix: string, value: object): string {
   return prefix + gzipSync(JSON.stringify(value)).toString('base64url');
 }
 
@@ -19,7 +19,7 @@ export function encodeWord(prefix: string, value: object): string {
  * @param isValid may throw for a value of another shape.
  * @returns undefined unless the text is a complete token.
  */
-export function decodeWord<Value>(
+export function decodeSecret<Value>(
   prefix: string,
   text: string,
   isValid: (value: Value) => boolean,
@@ -36,12 +36,12 @@ export function decodeWord<Value>(
 }
 
 /** Returns whether a token field is safe to write as a line of a settings file. */
-export function isLine(line: unknown): boolean {
+export function isSingleLine(line: unknown): boolean {
   return typeof line === 'string' && /^\P{C}+$/u.test(line);
 }
 
 /** Reads an operand that is the token itself, a file, or `-`. */
-export async function givenText(io: Io, operand: string, prompt: string): Promise<string> {
+export async function readSecretOperand(io: Io, operand: string, prompt: string): Promise<string> {
   if (operand === '-') return io.stdin.isTTY ? askPassword(io, prompt) : firstBytes(io.stdin);
   return existsSync(operand) ? firstBytes(createReadStream(operand)) : operand;
 }

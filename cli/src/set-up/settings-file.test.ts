@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { assignment, joinedWords, splitWords, variablesIn } from './settings-file.ts';
+import { assignment, joinWords, splitWords, variablesIn } from './settings-file.ts';
 
 test('options with spaces, quotes and backslashes are read back unchanged', () => {
   const words = ['--drain', `echo "it's" $HOME \\ \`id\``, '', 'http://a/?b=1&c'];
-  const { OPTIONS = '' } = variablesIn(assignment('OPTIONS', joinedWords(words)));
+  const { OPTIONS = '' } = variablesIn(assignment('OPTIONS', joinWords(words)));
   assert.deepEqual(splitWords(OPTIONS), words);
 });
 

@@ -1,21 +1,21 @@
 /** Environment files, in a syntax that both systemd and a shell can read. */
 
-type Writer = `${'member' | 'reboot'} ${'init' | 'join'}`;
+type SetupCommand = `${'member' | 'reboot'} ${'init' | 'join'}`;
 
 /** Returns the first line that marks a file as written by a setup command. */
-export function markOf(writer: Writer): string {
+export function markerOf(writer: SetupCommand): string {
   return `# Written by "lockstep ${writer}".`;
 }
 
 /** Returns the command that has written a file. */
-export function markIn(text = ''): Writer | undefined {
+export function markerIn(text = ''): SetupCommand | undefined {
   return /# Written by "lockstep ((?:member|reboot) (?:init|join))/.exec(text)?.[1] as
-    | Writer
+    | SetupCommand
     | undefined;
 }
 
 export function isMarked(text: string | undefined): text is string {
-  return markIn(text) !== undefined;
+  return markerIn(text) !== undefined;
 }
 
 /** Returns the lines that are neither empty nor comments. */
@@ -32,12 +32,12 @@ const statement =
 
 export function variablesIn(text: string): Record<string, string> {
   const pairs = [...text.replaceAll('\r\n', '\n').matchAll(statement)].flatMap(
-    ([, name, value = '']) => (name === undefined ? [] : [[name, unquoted(value.trim())]]),
+    ([, name, value = '']) => (name === undefined ? [] : [[name, unquote(value.trim())]]),
   );
   return Object.fromEntries(pairs);
 }
 
-function unquoted(value: string): string {
+function unquote(value: string): string {
   const [, single, double] = /^(?:'([\s\S]*)'|"([\s\S]*)")$/.exec(value) ?? [];
   if (single !== undefined) return single;
   return double?.replace(/\\(?:\n|([\\"$`]))/g, '$1') ?? value.replaceAll('\\\n', '');
@@ -49,7 +49,7 @@ export function assignment(name: string, value: string): string {
 }
 
 /** Joins words so that systemd splits them again, for a variable without braces in `ExecStart=`. */
-export function joinedWords(words: readonly string[]): string {
+export function joinWords(words: readonly string[]): string {
   const quoted = (word: string): string => `'${word.replace(/[\\']/g, '\\$&')}'`;
   return words.map((word) => (/^[^\s'"\\]+$/.test(word) ? word : quoted(word))).join(' ');
 }

@@ -9,7 +9,7 @@ import { connect, createServer } from 'node:net';
 const answer = 'alive';
 
 /** Answers until the process exits. Of several processes in a container, the first answers. */
-export function answerAlive(): void {
+export function serveLiveness(): void {
   const path = socketName();
   if (path === undefined) return;
   const server = createServer((socket) => {

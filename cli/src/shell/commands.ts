@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 
 /** Returns the arguments as typed, with the first "--", which commander removes from `command.args`. */
-export function typedLine(command: Command): readonly string[] {
+export function rawArgsOf(command: Command): readonly string[] {
   return (programOf(command) as Command & { readonly rawArgs: readonly string[] }).rawArgs;
 }
 

@@ -54,7 +54,7 @@ interface CodedError extends Error {
 }
 
 /** Returns whether no member has answered a request. */
-export function isSilence({ code }: { readonly code: unknown }): boolean {
+export function isUnanswered({ code }: { readonly code: unknown }): boolean {
   return code === 'unavailable' || code === 'deadline_exceeded';
 }
 

@@ -3,7 +3,7 @@ import { messageOf } from '@lockstep/client/internal/base';
 import { UsageError } from './failure.ts';
 
 /** Reads a file that an operand or a flag names. @throws UsageError */
-export async function readGivenFile(file: string, flag?: string): Promise<Buffer> {
+export async function readFileArgument(file: string, flag?: string): Promise<Buffer> {
   try {
     return await readFile(file);
   } catch (error) {

@@ -45,13 +45,13 @@ export interface Io {
   outlastReader?(): void;
 }
 
-let outlastsReader = false;
+let ignoresClosedPipe = false;
 let nowhere: OutputStream | undefined;
 
 /** Called when the reader has closed the pipe. Returns whether the command continues. */
-export function goesOnWithoutReader(): boolean {
-  if (outlastsReader) nowhere ??= new Writable({ write: (_chunk, _encoding, done) => done() });
-  return outlastsReader;
+export function continuesWithoutReader(): boolean {
+  if (ignoresClosedPipe) nowhere ??= new Writable({ write: (_chunk, _encoding, done) => done() });
+  return ignoresClosedPipe;
 }
 
 let unattended: { readonly stdout: OutputStream; readonly stderr: OutputStream } | undefined;
@@ -75,7 +75,7 @@ export const processIo: Io = {
     };
   },
   outlastReader() {
-    outlastsReader = true;
+    ignoresClosedPipe = true;
   },
   dropUnwritable() {
     if (unattended !== undefined) return;

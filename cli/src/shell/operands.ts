@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { typedLine } from './commands.ts';
+import { rawArgsOf } from './commands.ts';
 import { UsageError } from './failure.ts';
 
 export interface Operands {
@@ -10,7 +10,7 @@ export interface Operands {
 
 /** Returns the operands, and the child command after "--". @throws UsageError */
 export function operandsOf(command: Command): Operands {
-  return splitCommand(command.args, typedLine(command));
+  return splitCommand(command.args, rawArgsOf(command));
 }
 
 /**
@@ -24,13 +24,13 @@ export function splitCommand(operands: readonly string[], line: readonly string[
   if (dashes < 0) return { operands, command: undefined };
   const after = line.slice(dashes + 1);
   const before = operands.slice(0, operands.length - after.length);
-  if (before.length > 0) return { operands: before, command: checked(after) };
+  if (before.length > 0) return { operands: before, command: checkCommand(after) };
   const second = after.indexOf('--');
   if (second < 0) return { operands: after, command: undefined };
-  return { operands: after.slice(0, second), command: checked(after.slice(second + 1)) };
+  return { operands: after.slice(0, second), command: checkCommand(after.slice(second + 1)) };
 }
 
-function checked(command: readonly string[]): readonly string[] {
+function checkCommand(command: readonly string[]): readonly string[] {
   const [file = ''] = command;
   if (file === '') throw new UsageError('a command must follow "--"');
   return command;

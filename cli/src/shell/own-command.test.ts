@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { ownCommand } from './own-command.ts';
+import { cliInvocation } from './own-command.ts';
 
 test("suggestions name the CLI so that another shell can find it", (t) => {
   const root = mkdtempSync(join(tmpdir(), 'lockstep-'));
@@ -16,16 +16,16 @@ test("suggestions name the CLI so that another shell can find it", (t) => {
   for (const file of [program, at('other/lockstep')]) writeFileSync(file, '');
   for (const link of [linked, at('etcd')]) symlinkSync(program, link);
 
-  assert.equal(ownCommand({ PATH: `/nowhere:${at('my bin')}` }, program, root), 'lockstep');
-  assert.equal(ownCommand({}, program, root), "'my bin/lockstep'");
-  assert.equal(ownCommand({}, program, at('my bin')), './lockstep');
-  assert.equal(ownCommand({}, program, at('other')), `'${program}'`);
-  assert.equal(ownCommand({}, at('etcd'), at('my bin')), './lockstep');
+  assert.equal(cliInvocation({ PATH: `/nowhere:${at('my bin')}` }, program, root), 'lockstep');
+  assert.equal(cliInvocation({}, program, root), "'my bin/lockstep'");
+  assert.equal(cliInvocation({}, program, at('my bin')), './lockstep');
+  assert.equal(cliInvocation({}, program, at('other')), `'${program}'`);
+  assert.equal(cliInvocation({}, at('etcd'), at('my bin')), './lockstep');
   const hidden = { PATH: `${at('other')}:${at('my bin')}` };
-  assert.equal(ownCommand(hidden, program, root), "'my bin/lockstep'");
+  assert.equal(cliInvocation(hidden, program, root), "'my bin/lockstep'");
 
   const PATH = at('node_modules/.bin');
-  assert.equal(ownCommand({ PATH }, linked, root), 'lockstep');
+  assert.equal(cliInvocation({ PATH }, linked, root), 'lockstep');
   const underNpm = { PATH, npm_command: 'exec' };
-  assert.equal(ownCommand(underNpm, linked, root), 'node_modules/.bin/lockstep');
+  assert.equal(cliInvocation(underNpm, linked, root), 'node_modules/.bin/lockstep');
 });

@@ -15,7 +15,7 @@ export function isSingleExecutable(): boolean {
 }
 
 /** Returns the CLI's entry script; undefined for the single executable. */
-export function ownScript(): string | undefined {
+export function cliScript(): string | undefined {
   if (isSingleExecutable()) return undefined;
   return fileURLToPath(new URL('../../bin/lockstep.js', import.meta.url));
 }
@@ -24,7 +24,7 @@ export function ownScript(): string | undefined {
  * Returns how to run the CLI from another shell in this directory: `lockstep` if it is on the PATH,
  * otherwise its path.
  */
-export function ownCommand(
+export function cliInvocation(
   env: Io['env'],
   program: string = isSingleExecutable() ? process.execPath : (process.argv[1] ?? ''),
   folder: string = process.cwd(),

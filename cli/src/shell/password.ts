@@ -53,7 +53,7 @@ export async function newPassword(
   name: string,
   given: string | undefined,
 ): Promise<string> {
-  const password = given ?? (await typedPassword(io, name));
+  const password = given ?? (await readPassword(io, name));
   if (password !== '') return password;
   throw new UsageError(
     `the password for ${name} is empty, which would let anyone log in; nothing was changed`,
@@ -61,7 +61,7 @@ export async function newPassword(
 }
 
 /** Prompts twice on a terminal; otherwise reads the first line of standard input. */
-async function typedPassword(io: Io, name: string): Promise<string> {
+async function readPassword(io: Io, name: string): Promise<string> {
   if (io.stdin.isTTY !== true) {
     const line = await firstLine(io);
     if (line === undefined) {
@@ -89,7 +89,7 @@ async function firstLine(io: Io): Promise<string | undefined> {
 
 const interrupt = '\u0003';
 const endOfInput = '\u0004';
-const erasures = ['\u007f', '\b'];
+const backspaceKeys = ['\u007f', '\b'];
 
 /** Reads a line from the terminal with echo off. */
 export async function askPassword(io: Io, prompt: string): Promise<string> {
@@ -106,7 +106,7 @@ export async function askPassword(io: Io, prompt: string): Promise<string> {
           if (key === interrupt || key === endOfInput) {
             return settle(() => reject(new UsageError('no password was entered')));
           }
-          if (erasures.includes(key)) typed = typed.slice(0, -1);
+          if (backspaceKeys.includes(key)) typed = typed.slice(0, -1);
           else typed.push(key);
         }
       };

@@ -1,7 +1,7 @@
 import type { Io } from './io.ts';
 
 /** Asks a question on a terminal. Returns whether the answer is yes. */
-export async function isAffirmed({ stdin, stderr }: Io, question: string): Promise<boolean> {
+export async function askYesNo({ stdin, stderr }: Io, question: string): Promise<boolean> {
   stderr.write(`${question} [y/N] `);
   let text = '';
   for await (const chunk of stdin) {

@@ -20,7 +20,7 @@ import {
  * Where the help lists a command: among the few that a newcomer sees first, under its heading only,
  * or among the frozen extras.
  */
-export type Place = 'first' | 'heading' | 'extras';
+export type HelpPlacement = 'first' | 'heading' | 'extras';
 
 interface Declaration<Usage extends string, OperandRows, Options, Request> {
   /** The name and the operands, such as `get <key> [range_end]`. */
@@ -29,7 +29,7 @@ interface Declaration<Usage extends string, OperandRows, Options, Request> {
   readonly shownUsage?: string;
   readonly alias?: string;
   readonly summary: string;
-  readonly place?: Place;
+  readonly place?: HelpPlacement;
   /** False if the global options don't apply to the command, so that its help omits them. */
   readonly connects?: false;
   readonly description: string;
@@ -44,7 +44,7 @@ interface Declaration<Usage extends string, OperandRows, Options, Request> {
    * rejected.
    */
   parse?(
-    given: Given<Usage, OperandRows, Options>,
+    given: ParsedArgs<Usage, OperandRows, Options>,
     command: Command,
     context: Context,
   ): Request | Promise<Request>;
@@ -52,7 +52,7 @@ interface Declaration<Usage extends string, OperandRows, Options, Request> {
    * If unset, `--output table` is rejected before `run`. Declare it after `parse`, from which its
    * type is inferred.
    */
-  readonly table?: TableUse<NoInfer<Request>>;
+  readonly table?: TableSupport<NoInfer<Request>>;
   /**
    * Returns what to print. A command that streams its output calls `show` and returns its exit
    * code.
@@ -60,7 +60,7 @@ interface Declaration<Usage extends string, OperandRows, Options, Request> {
   run(context: Context, request: NoInfer<Request>, command: Command): Promise<Answer | number>;
 }
 
-type TableUse<Request> =
+type TableSupport<Request> =
   | true
   /** The command has no table, but accepts `--output table`. */
   | 'as text'
@@ -70,7 +70,7 @@ type TableUse<Request> =
 type OperandTable = Readonly<Record<string, Pick<OptionRow, 'help' | 'choices'>>>;
 
 /** The operands and the options, by their names. */
-type Given<Usage, Rows, Options> = OperandsOf<Usage, Rows> & OptionsOf<Options>;
+type ParsedArgs<Usage, Rows, Options> = OperandsOf<Usage, Rows> & OptionsOf<Options>;
 
 type OperandsOf<Words, Rows> = Words extends `${infer First} ${infer Rest}`
   ? OperandsOf<First, Rows> & OperandsOf<Rest, Rows>
@@ -83,7 +83,7 @@ type OperandsOf<Words, Rows> = Words extends `${infer First} ${infer Rest}`
         : unknown;
 
 /** What commands need from the program. */
-export interface Shell {
+export interface ProgramHooks {
   context(): Context;
   setExitCode(code: number): void;
   /** Returns false if this invocation needs only the command's summary line for the help. */
@@ -91,43 +91,43 @@ export interface Shell {
 }
 
 /** Adds a command or a command group to its parent. */
-export type Verb = (parent: Command, shell: Shell) => void;
+export type CommandDefinition = (parent: Command, program: ProgramHooks) => void;
 
-const places = new WeakMap<Command, Place | undefined>();
+const placements = new WeakMap<Command, HelpPlacement | undefined>();
 
-export function placeOf(command: Command): Place {
-  return places.get(command) ?? 'heading';
+export function placementOf(command: Command): HelpPlacement {
+  return placements.get(command) ?? 'heading';
 }
 
 export const globalOptionsHelp = `
 For global options such as --endpoints, --cacert, --user and --output, see "lockstep --help".`;
 
-export function verb<
+export function defineCommand<
   const Usage extends string,
   const OperandRows extends OperandTable = Record<never, never>,
   const Options extends OptionTable = Record<never, never>,
-  Request = Given<Usage, OperandRows, Options>,
->(declaration: Declaration<Usage, OperandRows, Options, Request>): Verb {
+  Request = ParsedArgs<Usage, OperandRows, Options>,
+>(declaration: Declaration<Usage, OperandRows, Options, Request>): CommandDefinition {
   const { usage, shownUsage, alias, summary, description, help, examples, parse, run } =
     declaration;
-  return (parent, shell) => {
+  return (parent, program) => {
     const command = parent.command(usage).summary(summary).description(description);
-    places.set(command, declaration.place);
+    placements.set(command, declaration.place);
     if (shownUsage !== undefined) command.usage(shownUsage);
     if (alias !== undefined) command.alias(alias);
-    if (!shell.needs(command)) return;
+    if (!program.needs(command)) return;
     describeOperands(command, declaration.operands ?? {});
     addOptions(command, declaration.options ?? {});
     if (declaration.connects !== false) command.addHelpText('after', globalOptionsHelp);
     if (help !== undefined) command.addHelpText('after', help);
     withExamples(command, examples).action(async () => {
-      const context = shell.context();
-      const given = givenTo(command) as Given<Usage, OperandRows, Options>;
+      const context = program.context();
+      const given = parsedArgsOf(command) as ParsedArgs<Usage, OperandRows, Options>;
       const request =
         parse === undefined ? (given as Request) : await parse(given, command, context);
       if (context.output === 'table') checkTable(declaration.table, request, command);
       const answer = await run(context, request, command);
-      shell.setExitCode(typeof answer === 'number' ? answer : await show(context, answer));
+      program.setExitCode(typeof answer === 'number' ? answer : await show(context, answer));
     });
   };
 }
@@ -140,7 +140,7 @@ function describeOperands({ registeredArguments }: Command, rows: OperandTable):
   }
 }
 
-function givenTo(command: Command): unknown {
+function parsedArgsOf(command: Command): unknown {
   const operands = command.registeredArguments.map((one, at) => [
     one.name(),
     command.processedArgs[at],
@@ -149,7 +149,7 @@ function givenTo(command: Command): unknown {
 }
 
 function checkTable<Request>(
-  table: TableUse<Request> | undefined,
+  table: TableSupport<Request> | undefined,
   request: Request,
   command: Command,
 ): void {
@@ -171,29 +171,29 @@ export function withExamples(command: Command, examples: string): Command {
 interface Group {
   readonly name: string;
   readonly summary: string;
-  readonly place?: Place;
+  readonly place?: HelpPlacement;
   readonly description: string;
   /** Whether commander adds its `help` subcommand to the group. */
   readonly hasHelpVerb?: true;
-  readonly verbs: Verbs;
+  readonly verbs: CommandDefinitions;
 }
 
 /** A list, or a list for each heading in the help. */
-export type Verbs = Verb[] | Readonly<Record<string, readonly Verb[]>>;
+export type CommandDefinitions = CommandDefinition[] | Readonly<Record<string, readonly CommandDefinition[]>>;
 
-export function group({ name, summary, place, description, hasHelpVerb, verbs }: Group): Verb {
-  return (parent, shell) => {
+export function group({ name, summary, place, description, hasHelpVerb, verbs }: Group): CommandDefinition {
+  return (parent, program) => {
     const command = parent.command(name).summary(summary).description(description);
-    places.set(command, place);
+    placements.set(command, place);
     command.addHelpText('after', globalOptionsHelp);
     if (!hasHelpVerb) command.helpCommand(false);
-    if (shell.needs(command)) addVerbs(command, verbs, shell);
+    if (program.needs(command)) addCommands(command, verbs, program);
   };
 }
 
-export function addVerbs(parent: Command, verbs: Verbs, shell: Shell): void {
-  for (const [heading, list] of Object.entries(Array.isArray(verbs) ? { '': verbs } : verbs)) {
+export function addCommands(parent: Command, commands: CommandDefinitions, program: ProgramHooks): void {
+  for (const [heading, list] of Object.entries(Array.isArray(commands) ? { '': commands } : commands)) {
     if (heading !== '') parent.commandsGroup(heading);
-    for (const add of list) add(parent, shell);
+    for (const add of list) add(parent, program);
   }
 }

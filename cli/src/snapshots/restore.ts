@@ -1,13 +1,13 @@
 import type { RevisionBump } from '@lockstep/server/backup';
 import type { MemberConfig } from '@lockstep/server/internal/config';
-import { counted, type Io, UsageError, verb } from '../shell/index.ts';
+import { pluralize, type Io, UsageError, defineCommand } from '../shell/index.ts';
 
 export const bumpOption = {
   '--bump-revision <count>':
     'amount to add to the revision (0 keeps the history), or "clock" to derive the revision from the current time so that it never repeats (default: 1000000000)',
 };
 
-export const restore = verb({
+export const restore = defineCommand({
   usage: 'restore <file>',
   summary: "create a member's data directory from a backup",
   description:
@@ -40,7 +40,7 @@ lockstep snapshot restore backup.snap --data-dir ./restored`,
       throw new UsageError('--mark-compacted requires a --bump-revision above 0');
     }
     const inPlace = options.config !== undefined;
-    const config = await (inPlace ? soleConfigOf : configOf)(io, options);
+    const config = await (inPlace ? singleMemberConfig : configOf)(io, options);
     const { name, dataDir, initialCluster, initialClusterToken, walSegmentBytes } = config;
     const { restoreBackup } = await import('@lockstep/server/backup');
     const restored = await restoreBackup({
@@ -57,7 +57,7 @@ lockstep snapshot restore backup.snap --data-dir ./restored`,
     return {
       json: { dataDir, name, ...restored },
       text: [
-        `Created ${dataDir} for member "${name}" (${memberId}) of new cluster ${clusterId}: ${counted(keys, 'key')}, revision ${revision}`,
+        `Created ${dataDir} for member "${name}" (${memberId}) of new cluster ${clusterId}: ${pluralize(keys, 'key')}, revision ${revision}`,
         ...(keptAt === undefined ? [] : [`The old files are kept in ${keptAt}`]),
         ...nextStep(initialCluster, name),
       ],
@@ -77,7 +77,7 @@ function nextStep(members: MemberConfig['initialCluster'], name: string): string
 }
 
 /** Returns the settings that `serve` would have, without the other members. @throws ConfigError */
-export async function soleConfigOf(io: Io, options: object): Promise<MemberConfig> {
+export async function singleMemberConfig(io: Io, options: object): Promise<MemberConfig> {
   if ('initialCluster' in options && options.initialCluster !== undefined) {
     throw new UsageError(
       '--config restores a single member, so it cannot be used with --initial-cluster',

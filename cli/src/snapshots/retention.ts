@@ -6,11 +6,11 @@ import { join } from 'node:path';
 /** A complete backup's size is a multiple of this. */
 const blockBytes = 512;
 
-export const ownName = /^lockstep-(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\dZ)\.snap$/;
+export const backupNamePattern = /^lockstep-(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\dZ)\.snap$/;
 
 /** Returns the backups of the schedule, the oldest first. */
-export async function ownFiles(directory: string): Promise<string[]> {
-  const names = (await readdir(directory)).filter((name) => ownName.test(name));
+export async function scheduledBackups(directory: string): Promise<string[]> {
+  const names = (await readdir(directory)).filter((name) => backupNamePattern.test(name));
   return names.sort().map((name) => join(directory, name));
 }
 
@@ -26,7 +26,7 @@ export async function deleteOld(
   unique: ReadonlySet<string>,
   note: (sentence: string) => void,
 ): Promise<string[]> {
-  const others = (await ownFiles(directory)).filter((file) => file !== verified);
+  const others = (await scheduledBackups(directory)).filter((file) => file !== verified);
   const sizes = await Promise.all(others.map(async (file) => (await stat(file)).size));
   const cutOff = others.filter((_, at) => (sizes[at] || 1) % blockBytes !== 0);
   // A timestamp in the future says nothing about the file's age.
@@ -54,7 +54,7 @@ export async function deleteOld(
  * limited number of elections, so an empty `NAME.keep` file records it.
  * @param pieces the content of the current backup, if it has no file.
  */
-export async function withOwnWrites(
+export async function backupsWithLostWrites(
   directory: string,
   current: string,
   pieces?: AsyncIterable<Uint8Array>,
@@ -62,7 +62,7 @@ export async function withOwnWrites(
   const { lineageOf, relationOf } = await (await import('@lockstep/server/internal')).loadLineage();
   const newest = await lineageOf(current, pieces);
   const found = new Set<string>();
-  for (const file of await ownFiles(directory)) {
+  for (const file of await scheduledBackups(directory)) {
     const older = await lineageOf(file);
     if (older === undefined) continue;
     const relation = newest === undefined ? 'foreign' : relationOf(newest, older);

@@ -4,10 +4,10 @@ import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Maintenance } from '@lockstep/client';
 import pRetry from 'p-retry';
-import { answerAlive } from '../shell/alive.ts';
+import { serveLiveness } from '../shell/alive.ts';
 import {
   type Context,
-  counted,
+  pluralize,
   exitCodes,
   show,
   warn,
@@ -15,7 +15,7 @@ import {
   withPassword,
 } from '../shell/index.ts';
 import { byteCount, hexHash } from './byte-count.ts';
-import { deleteOld, ownFiles, ownName, withOwnWrites } from './retention.ts';
+import { deleteOld, scheduledBackups, backupNamePattern, backupsWithLostWrites } from './retention.ts';
 import {
   confirmSaved,
   NoRoomError,
@@ -62,9 +62,9 @@ export async function saveOnSchedule(
       await backup();
       return exitCodes.ok;
     }
-    answerAlive();
+    serveLiveness();
     for (;;) {
-      const newest = (await ownFiles(directory)).at(-1);
+      const newest = (await scheduledBackups(directory)).at(-1);
       const waitMs = newest === undefined ? 0 : timeOf(newest) + everyMs - Date.now();
       await longSleep(Math.min(waitMs, everyMs), signal);
       await pRetry(backup, {
@@ -92,23 +92,23 @@ async function saveAndPrune(
 ): Promise<{ readonly saved: SavedSnapshot; readonly deleted: readonly string[] }> {
   const note = (sentence: string): void => warn(context.io, sentence);
   const deleted: string[] = [];
-  await removeStaleFiles(directory, (name) => ownName.test(name), Date.now());
+  await removeStaleFiles(directory, (name) => backupNamePattern.test(name), Date.now());
   const saved = await saveVerified(context, directory, options).catch(async (error: unknown) => {
     if (!(error instanceof NoRoomError)) throw error;
-    const files = await ownFiles(directory);
+    const files = await scheduledBackups(directory);
     if (files.length < Math.max(keep, 2)) throw error;
     const unique = await aheadOfStore(context, directory, options);
-    const whole = await newestWhole([...unique, ...files.filter((file) => !unique.has(file))]);
+    const whole = await newestComplete([...unique, ...files.filter((file) => !unique.has(file))]);
     if (whole !== undefined)
       deleted.push(...(await deleteOld(directory, keep - 1, whole, unique, note)));
     if (deleted.length === 0) throw error;
     note(
-      `deleted ${counted(deleted.length, 'old backup')} to make space, because the disk is full`,
+      `deleted ${pluralize(deleted.length, 'old backup')} to make space, because the disk is full`,
     );
     return saveVerified(context, directory, options);
   });
   await confirmSaved(context, saved);
-  const unique = await withOwnWrites(directory, saved.file);
+  const unique = await backupsWithLostWrites(directory, saved.file);
   deleted.push(...(await deleteOld(directory, keep, saved.file, unique, note)));
   return { saved, deleted };
 }
@@ -124,11 +124,11 @@ function aheadOfStore(
       ...options,
       confirms: true,
     });
-    return withOwnWrites(directory, 'the new backup', pieces);
+    return backupsWithLostWrites(directory, 'the new backup', pieces);
   });
 }
 
-async function newestWhole(files: readonly string[]): Promise<string | undefined> {
+async function newestComplete(files: readonly string[]): Promise<string | undefined> {
   for (const file of files.toReversed()) {
     if ((await hashOf(file).catch(() => undefined)) !== undefined) return file;
   }
@@ -136,8 +136,8 @@ async function newestWhole(files: readonly string[]): Promise<string | undefined
 }
 
 /** Avoids a transfer that cannot succeed, and that a member of version 1.1 would count as a backup. */
-async function checkRoom(directory: string): Promise<void> {
-  const newest = (await ownFiles(directory)).at(-1);
+async function checkDiskSpace(directory: string): Promise<void> {
+  const newest = (await scheduledBackups(directory)).at(-1);
   const needed = newest === undefined ? 1 : (await stat(newest)).size;
   const { bavail, bsize, blocks } = await statfs(directory);
   // Some network file systems report no size.
@@ -152,7 +152,7 @@ async function saveVerified(
   directory: string,
   options: SaveOptions,
 ): Promise<SavedSnapshot> {
-  await checkRoom(directory);
+  await checkDiskSpace(directory);
   const time = new Date()
     .toISOString()
     .replace(/\.\d+Z$/, 'Z')
@@ -185,7 +185,7 @@ async function verify({ file, hash }: SavedSnapshot): Promise<void> {
 }
 
 function timeOf(file: string): number {
-  return Date.parse(basename(file).replace(ownName, '$1:$2:$3'));
+  return Date.parse(basename(file).replace(backupNamePattern, '$1:$2:$3'));
 }
 
 /** Node's timers fire immediately if the delay exceeds 24 days. */

@@ -1,4 +1,4 @@
-import { durationMs, group, verb, wholeNumber, withPassword } from '../shell/index.ts';
+import { durationMs, group, defineCommand, wholeNumber, withPassword } from '../shell/index.ts';
 import { byteCount, hexHash } from './byte-count.ts';
 import { restore } from './restore.ts';
 
@@ -11,7 +11,7 @@ export const snapshot = group({
   summary: 'save, verify and restore backups',
   description: 'Saves, verifies and restores backups of the store.',
   verbs: [
-    verb({
+    defineCommand({
       usage: 'save <file>',
       summary: 'save a backup to a file',
       description:
@@ -38,7 +38,7 @@ export const snapshot = group({
         }
       },
     }),
-    verb({
+    defineCommand({
       usage: 'schedule <directory>',
       summary: 'save and verify backups on a schedule',
       description:
@@ -59,7 +59,7 @@ export const snapshot = group({
         return saveOnSchedule(context, { directory, everyMs, keep, once, serializable });
       },
     }),
-    verb({
+    defineCommand({
       usage: 'status <file>',
       summary: 'verify a backup and print a summary',
       description:

@@ -12,7 +12,7 @@ import {
   Operator,
 } from '@lockstep/reboot-coordinator';
 import { type Running, startLockstep } from '../../../test/support/command.ts';
-import { CommandedMember } from '../../../test/support/commanded-member.ts';
+import { MemberWithCli } from '../../../test/support/commanded-member.ts';
 import { stateDirDefault } from '../../src/reboots/agent/agent-options.ts';
 
 const steps = [
@@ -40,7 +40,7 @@ const steps = [
 ];
 
 describe('the role for the agent of one host', () => {
-  const member = new CommandedMember();
+  const member = new MemberWithCli();
   const directory = mkdtempSync(join(tmpdir(), 'lockstep-agent-role-'));
   const path = (name: string): string => join(directory, name);
   const over = new AbortController();
@@ -58,10 +58,10 @@ describe('the role for the agent of one host', () => {
     }
     await operator.setGroup('web', { checks: ['key:apps/{id}'] });
     await root.put('apps/a', 'up');
-    const rights = new Auth(root);
-    for (const user of ['root', 'a']) await rights.addUser(user, 'secret');
-    await rights.grantRole('root', 'root');
-    await rights.enable();
+    const permissions = new Auth(root);
+    for (const user of ['root', 'a']) await permissions.addUser(user, 'secret');
+    await permissions.grantRole('root', 'root');
+    await permissions.enable();
     coordinating = new Coordinator(root).run(over.signal);
   });
   after(async () => {
@@ -113,7 +113,7 @@ describe('the role for the agent of one host', () => {
   }
 
   /** Retries a request that is rejected because the agent has just written the record. */
-  async function order(reason: string): Promise<void> {
+  async function requestReboot(reason: string): Promise<void> {
     for (;;) {
       try {
         return await operator.now('a', reason);
@@ -156,7 +156,7 @@ describe('the role for the agent of one host', () => {
 
     // An operator releases the slot while the host drains.
     writeFileSync(path('drain'), `until [ -e ${path('drained')} ]; do sleep 0.02; done`);
-    await order('a try');
+    await requestReboot('a try');
     await inState('draining');
     await operator.release('a', 'a try');
     writeFileSync(path('drained'), '');
@@ -164,7 +164,7 @@ describe('the role for the agent of one host', () => {
 
     await root.delete('apps/a');
     await until(({ unfit }) => unfit !== undefined);
-    await order('a new kernel');
+    await requestReboot('a new kernel');
     agent = await rebooted(agent, 'boot-3');
     await inState('failed');
     await root.put('apps/a', 'up');
@@ -180,7 +180,7 @@ describe('the role for the agent of one host', () => {
     });
     // Otherwise the agent may see the request before the change.
     await until(({ failure }) => failure === undefined);
-    await order('it cannot be drained');
+    await requestReboot('it cannot be drained');
     // The agent releases the slot, and the request remains.
     await until(({ state, request }) => state === 'waiting' && request?.gaveBack !== undefined);
     await stopped(agent);
@@ -224,21 +224,21 @@ describe('the role for the agent of one host', () => {
   });
 
   test('is repaired, and follows the host to another group', async () => {
-    const rights = new Auth(root);
+    const permissions = new Auth(root);
     const role = 'reboot-agent-a';
-    const before = await rights.permissionsOf(role);
-    await rights.revokePermission(role, new FleetKeys().host('a'));
-    await rights.grantPermission(role, 'readwrite', { prefix: 'reboot' });
-    await rights.grantPermission(role, 'read', Uint8Array.of(0xff));
+    const before = await permissions.permissionsOf(role);
+    await permissions.revokePermission(role, new FleetKeys().host('a'));
+    await permissions.grantPermission(role, 'readwrite', { prefix: 'reboot' });
+    await permissions.grantPermission(role, 'read', Uint8Array.of(0xff));
     await agentRole('a');
-    assert.deepEqual(await rights.permissionsOf(role), before);
+    assert.deepEqual(await permissions.permissionsOf(role), before);
     const text = await agentRole('a', '--group', 'db');
     assert.match(text, /still registered in group web/);
     const agent = start('--no-coordinate', '--group', 'db');
     await until(({ group }) => group === 'db');
     await stopped(agent);
     await agentRole('a');
-    const written = (await rights.permissionsOf(role)).map(({ key }) => key);
+    const written = (await permissions.permissionsOf(role)).map(({ key }) => key);
     assert.deepEqual(
       written.filter((key) => String(key).includes('web')),
       [],

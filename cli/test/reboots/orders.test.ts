@@ -12,7 +12,7 @@ import {
   writeHost,
 } from '../../../recipes/reboot-coordinator/test/support/written-fleet.ts';
 import { startLockstep } from '../../../test/support/command.ts';
-import { CommandedMember } from '../../../test/support/commanded-member.ts';
+import { MemberWithCli } from '../../../test/support/commanded-member.ts';
 import { assertEnds, rowsOf } from '../support/outcomes.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-reboot-'));
@@ -25,18 +25,18 @@ function file(name: string, text: string): string {
 }
 
 /** Runs a reboot command that must succeed. @returns its standard output. */
-async function printed(member: CommandedMember, ...args: string[]): Promise<string> {
+async function printed(member: MemberWithCli, ...args: string[]): Promise<string> {
   const { stdout, stderr, exitCode } = await member.at('reboot', ...args);
   assert.deepEqual([stderr, exitCode], ['', 0], args.join(' '));
   return stdout.toString();
 }
 
-async function json(member: CommandedMember, ...args: string[]): Promise<unknown> {
+async function json(member: MemberWithCli, ...args: string[]): Promise<unknown> {
   return JSON.parse(await printed(member, ...args, '-w', 'json'));
 }
 
 describe("operator requests and history", () => {
-  const member = new CommandedMember();
+  const member = new MemberWithCli();
 
   async function entries(...args: string[]): Promise<HistoryEntry[]> {
     const text = await printed(member, 'history', ...args, '-w', 'json');
@@ -250,7 +250,7 @@ describe("operator requests and history", () => {
 });
 
 describe('import', () => {
-  const member = new CommandedMember();
+  const member = new MemberWithCli();
   const machine = '1c09ca98649c4c7abc779cd04c96812e';
   const hashed = '978a225b3d7b40e9acd7ce9b62f68444';
   const dump = file(
@@ -326,7 +326,7 @@ nothing was written; use --apply to import
 });
 
 describe('a fleet that is not patched', () => {
-  const member = new CommandedMember();
+  const member = new MemberWithCli();
   const reboot = (...args: string[]) => member.at('reboot', ...args);
 
   test('patched exits with 0 only if there are hosts, and each is known to need no reboot', async () => {

@@ -5,10 +5,10 @@ import {
   writeHost,
 } from '../../../recipes/reboot-coordinator/test/support/written-fleet.ts';
 import { lockstep, type Outcome } from '../../../test/support/command.ts';
-import { CommandedMember } from '../../../test/support/commanded-member.ts';
+import { MemberWithCli } from '../../../test/support/commanded-member.ts';
 
 describe('changes of policies that let more hosts go down', () => {
-  const member = new CommandedMember();
+  const member = new MemberWithCli();
 
   before(async () => {
     await member.at('reboot', 'groups', 'set', 'db', '--limit', '1');

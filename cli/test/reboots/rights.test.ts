@@ -14,10 +14,10 @@ import {
   writeHost,
 } from '../../../recipes/reboot-coordinator/test/support/written-fleet.ts';
 import { startLockstep } from '../../../test/support/command.ts';
-import { CommandedMember } from '../../../test/support/commanded-member.ts';
+import { MemberWithCli } from '../../../test/support/commanded-member.ts';
 
 describe('reboots of a store that requires a login', () => {
-  const member = new CommandedMember();
+  const member = new MemberWithCli();
 
   test('reboot serve and reboot agent continue when authentication is enabled and disabled', async (t) => {
     const directory = mkdtempSync(join(tmpdir(), 'lockstep-rights-'));

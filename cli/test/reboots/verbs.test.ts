@@ -12,7 +12,7 @@ import {
   writeHost,
 } from '../../../recipes/reboot-coordinator/test/support/written-fleet.ts';
 import { startLockstep } from '../../../test/support/command.ts';
-import { CommandedMember } from '../../../test/support/commanded-member.ts';
+import { MemberWithCli } from '../../../test/support/commanded-member.ts';
 import { assertEnds, rowsOf } from '../support/outcomes.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-reboot-'));
@@ -25,18 +25,18 @@ function file(name: string, text: string): string {
 }
 
 /** Runs a reboot command that must succeed. @returns its standard output. */
-async function printed(member: CommandedMember, ...args: string[]): Promise<string> {
+async function printed(member: MemberWithCli, ...args: string[]): Promise<string> {
   const { stdout, stderr, exitCode } = await member.at('reboot', ...args);
   assert.deepEqual([stderr, exitCode], ['', 0], args.join(' '));
   return stdout.toString();
 }
 
-async function json(member: CommandedMember, ...args: string[]): Promise<unknown> {
+async function json(member: MemberWithCli, ...args: string[]): Promise<unknown> {
   return JSON.parse(await printed(member, ...args, '-w', 'json'));
 }
 
 describe('groups and fleet', () => {
-  const member = new CommandedMember();
+  const member = new MemberWithCli();
 
   test('groups set changes only the given settings', async () => {
     const first = ['--limit', '2', '--gap', '90s', '--window', 'daily 02:00-04:00'];
@@ -170,7 +170,7 @@ describe('groups and fleet', () => {
 });
 
 describe('status', () => {
-  const member = new CommandedMember();
+  const member = new MemberWithCli();
 
   async function fill(): Promise<void> {
     const { client } = member;

@@ -1,7 +1,7 @@
-import type { BadUse } from './bad-use-of-reboot.ts';
+import type { InvalidUsage } from './bad-use-of-reboot.ts';
 
 /** Command lines with missing, extra or malformed arguments, by command, for `member`, `snapshot` and `migrate`. */
-export const membersBadUse: Readonly<Record<string, readonly BadUse[]>> = {
+export const invalidMemberUsage: Readonly<Record<string, readonly InvalidUsage[]>> = {
   member: [
     ['', /^Usage: lockstep member [\s\S]*list +list the cluster's members/],
     [

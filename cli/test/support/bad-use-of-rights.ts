@@ -1,9 +1,9 @@
-import type { BadUse } from './bad-use-of-reboot.ts';
+import type { InvalidUsage } from './bad-use-of-reboot.ts';
 
 /**
  * Command lines with missing, extra, malformed or contradictory arguments, by command, for `auth`, `user` and `role`.
  */
-export const rightsBadUse: Readonly<Record<string, readonly BadUse[]>> = {
+export const invalidAuthUsage: Readonly<Record<string, readonly InvalidUsage[]>> = {
   auth: [
     ['', /^Usage: lockstep auth [\s\S]*enable +enable authentication/],
     ['on', /unknown command 'on'\n {2}valid commands are enable, disable, status/],

@@ -5,12 +5,12 @@ export {
   type Comparison,
   type Difference,
   inKeyOrder,
-  isOfShape,
+  isShapeChange,
   keyIn,
   overlap,
   type Plan,
   type Range,
-  type Room,
+  type RequestLimits,
   startOf,
   type Target,
   type TargetPair,
@@ -18,7 +18,7 @@ export {
 } from './diff/diff.ts';
 export { planOf, summary } from './diff/plan.ts';
 export { StoredKeys } from './diff/stored-keys.ts';
-export { mayWrite, roomAt, valueBytesMax } from './diff/transactions.ts';
+export { mayWrite, readLimits, valueBytesMax } from './diff/transactions.ts';
 export {
   byAge,
   isValue,
@@ -28,4 +28,4 @@ export {
   namedValue,
   typeWarning,
 } from './documents/named-value.ts';
-export { listed } from './printable.ts';
+export { shortList } from './printable.ts';

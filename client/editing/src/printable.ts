@@ -1,7 +1,7 @@
 /** Makes arbitrary bytes safe to print on a terminal. Unprintable characters become Go escapes. */
 import { bytesOfText } from './bytes.ts';
 
-const named: Readonly<Record<string, string>> = {
+const namedEscapes: Readonly<Record<string, string>> = {
   '\x07': '\\a',
   '\b': '\\b',
   '\f': '\\f',
@@ -10,12 +10,12 @@ const named: Readonly<Record<string, string>> = {
   '\t': '\\t',
   '\v': '\\v',
 };
-const prints = /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]$/u;
+const printablePattern = /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]$/u;
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /** Bytes that are not valid UTF-8 become `\xff`. */
 export function printable(bytes: Uint8Array): string {
-  return escaped(bytes, /[^\s\S]/);
+  return escapeBytes(bytes, /[^\s\S]/);
 }
 
 export function printableText(text: string): string {
@@ -24,7 +24,7 @@ export function printableText(text: string): string {
 
 /** Quotes like Go's %q, which scripts for etcdctl expect. */
 export function goQuoted(bytes: Uint8Array): string {
-  return `"${escaped(bytes, /["\\]/)}"`;
+  return `"${escapeBytes(bytes, /["\\]/)}"`;
 }
 
 /** Returns undefined if the bytes are not valid UTF-8. */
@@ -36,7 +36,7 @@ export function textOf(bytes: Uint8Array): string | undefined {
   }
 }
 
-function escaped(bytes: Uint8Array, also: RegExp): string {
+function escapeBytes(bytes: Uint8Array, also: RegExp): string {
   const whole = textOf(bytes);
   if (whole !== undefined) return Array.from(whole, (one) => escapedCharacter(one, also)).join('');
   let text = '';
@@ -64,8 +64,8 @@ function characterLength(bytes: Uint8Array, at: number): number {
 
 function escapedCharacter(character: string, also: RegExp): string {
   if (also.test(character)) return `\\${character}`;
-  if (prints.test(character)) return character;
-  const name = named[character];
+  if (printablePattern.test(character)) return character;
+  const name = namedEscapes[character];
   if (name !== undefined) return name;
   const code = character.codePointAt(0) ?? 0;
   if (code < 0x80) return `\\x${hex(code, 2)}`;
@@ -79,7 +79,7 @@ function hex(code: number, digits: number): string {
 const shownMax = 10;
 
 /** Joins the first few items and appends a count of the rest. */
-export function listed(items: readonly string[], separator: string): string {
+export function shortList(items: readonly string[], separator: string): string {
   const rest = items.length - shownMax;
   const shown = items.slice(0, shownMax);
   return [...shown, ...(rest > 0 ? [`and ${rest} more`] : [])].join(separator);

@@ -81,7 +81,7 @@ export class KeyHistory {
         if (!more || events.length >= limit) return { events, more, completeRevision };
       }
     } catch (error) {
-      if (!lacksMethod(error)) throw error;
+      if (!isUnsupported(error)) throw error;
       return this.#watchedChanges(selector, limit, options);
     }
   }
@@ -150,7 +150,7 @@ export class KeyHistory {
       try {
         chunk = await this.#call('kv.recall', { ...range, ...when, after }, options);
       } catch (error) {
-        if (!lacksMethod(error) || after !== undefined) throw error;
+        if (!isUnsupported(error) || after !== undefined) throw error;
         return yield* this.#scanned(selector, moment, options);
       }
       yield { kvs: pairsOf(chunk.kvs), unknown: pairsOf(chunk.unknown), complete: chunk.complete };
@@ -173,7 +173,7 @@ export class KeyHistory {
   }
 }
 
-function lacksMethod(error: unknown): boolean {
+function isUnsupported(error: unknown): boolean {
   const codes = ['unknown_method', 'unsupported', 'cluster_too_old'];
   return error instanceof LockstepError && codes.includes(error.code);
 }

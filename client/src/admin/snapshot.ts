@@ -55,7 +55,7 @@ export async function fetchSnapshot(
     const reading = { clock, giveUp, signal, forget };
     return {
       revision: Number(answer.header('lockstep-revision')),
-      [Symbol.asyncIterator]: () => pieces(answer.body, reading),
+      [Symbol.asyncIterator]: () => readChunks(answer.body, reading),
     };
   } catch (error) {
     forget();
@@ -74,16 +74,16 @@ export async function fetchSnapshot(
   }
 }
 
-interface Reading {
+interface Download {
   readonly clock: Clock;
   readonly giveUp: AbortController;
   readonly signal: AbortSignal | undefined;
   readonly forget: () => void;
 }
 
-async function* pieces(
+async function* readChunks(
   body: AsyncIterable<Uint8Array>,
-  { clock, giveUp, signal, forget }: Reading,
+  { clock, giveUp, signal, forget }: Download,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   let bytes = 0;
   const wait = (): (() => void) => startTimeout(clock, silenceMsMax, () => giveUp.abort()).cancel;

@@ -1,15 +1,15 @@
 import { TransientMap } from './transient-map.ts';
 
-type Run = (reason: unknown) => void;
+type Listener = (reason: unknown) => void;
 
-const listeners = new WeakMap<AbortSignal, TransientMap<Run, Run>>();
+const listeners = new WeakMap<AbortSignal, TransientMap<Listener, Listener>>();
 
 /**
  * Calls `run` when the signal aborts, or immediately if it already has. All callers share one listener: a session or a shutdown
  * signal may have thousands of waiting locks, and removing a listener takes linear time.
  * @returns a function that removes `run`.
  */
-export function whenAborted(signal: AbortSignal, run: Run): () => void {
+export function whenAborted(signal: AbortSignal, run: Listener): () => void {
   if (signal.aborted) {
     run(signal.reason);
     return () => {};
@@ -19,8 +19,8 @@ export function whenAborted(signal: AbortSignal, run: Run): () => void {
   return () => runs.delete(run);
 }
 
-function listenTo(signal: AbortSignal): TransientMap<Run, Run> {
-  const runs = new TransientMap<Run, Run>();
+function listenTo(signal: AbortSignal): TransientMap<Listener, Listener> {
+  const runs = new TransientMap<Listener, Listener>();
   const callAll = (): void => {
     for (const run of [...runs.values()]) run(signal.reason);
   };

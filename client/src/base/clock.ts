@@ -20,7 +20,7 @@ const now = performance.now.bind(performance);
 const wall = Date.now;
 
 /** Like `queueMicrotask`, but faster in Node and unaffected by fake timers. */
-export function afterThisTask(run: () => void): void {
+export function inMicrotask(run: () => void): void {
   void Promise.resolve().then(run);
 }
 
@@ -66,7 +66,7 @@ export function pause(clock: Clock, ms: number, signal?: AbortSignal): Promise<v
 }
 
 /** Resolves when `promise` settles, or after `ms` milliseconds. */
-export function within(clock: Clock, ms: number, promise: Promise<unknown>): Promise<void> {
+export function waitAtMost(clock: Clock, ms: number, promise: Promise<unknown>): Promise<void> {
   return new Promise((resolve) => {
     const cancel = clock.after(ms, resolve);
     const settled = (): void => {

@@ -16,7 +16,7 @@ import {
 import { checkedOptions, checkedValues, type OptionRules, rule } from '../options/option-rules.ts';
 import { warn, warnOnce } from '../options/option-warnings.ts';
 import type { CacheOrigin } from '../space/space.ts';
-import { type DecodeOptions, decoded, isKeyOfTypes, type SpaceRange } from '../space/space-keys.ts';
+import { type DecodeOptions, tryDecode, isShapeKey, type SpaceRange } from '../space/space-keys.ts';
 import { describeFailures, type Failures, unavailable } from '../transport/connection-failures.ts';
 import { type LockFilterOption, lockFilter } from '../watch/lock-filter.ts';
 import { RevisionWaiters } from '../watch/revision-waiters.ts';
@@ -24,7 +24,7 @@ import { Watch, type WatchEvent } from '../watch/watch.ts';
 import type { OpenWatch } from '../watch/watcher.ts';
 import { type DefaultsOption, type DefaultValues, defaultValues } from './default-values.ts';
 import { type KeyChanges, wholeRevisions } from './follow.ts';
-import { CopyCheck } from './restore-check.ts';
+import { RestoreDetector } from './restore-check.ts';
 
 export interface CacheOptions extends CallOptions, LockFilterOption, DefaultsOption {
   readonly keysOnly?: boolean | undefined;
@@ -68,7 +68,7 @@ export interface CacheSource<Entry> {
   /** Returns true if the event should be skipped. */
   ignores?(event: WatchEvent): boolean;
   readonly withDefaults?: DefaultValues | undefined;
-  readonly copy?: CopyCheck | undefined;
+  readonly copy?: RestoreDetector | undefined;
   /** Called before these changes are applied to the cache. */
   readonly beforeChanges?: ((changes: KeyChanges) => void) | undefined;
   /** @internal Called once if the cache stays stale and the store has not rejected its watch. */
@@ -120,7 +120,7 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
     given: CacheOptions & DecodeOptions = {},
   ): Promise<LiveCache<Shaped> | LiveCache> {
     const options = checkedOptions('LiveCache.open()', given, optionRules);
-    const owner = { leavesOut: isKeyOfTypes, beforeChanges: warnOfLoss };
+    const owner = { leavesOut: isShapeKey, beforeChanges: warnOfLoss };
     if (!('shape' in of)) {
       const cache = await startCache(of, [range], options, { shape: (kv) => kv, ...owner }).opened;
       if (cache.size === 0) warnOfFolderName(range);
@@ -128,7 +128,7 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
     }
     const { keysOnly, onDecodeError } = options;
     const decode = keysOnly === true ? undefined : onDecodeError;
-    const shape = (kv: KeyValue): Shaped | undefined => decoded(of.shape(kv), decode);
+    const shape = (kv: KeyValue): Shaped | undefined => tryDecode(of.shape(kv), decode);
     return startCache(of.client, [of.selector(range)], options, { shape, ...owner }).opened;
   }
 
@@ -197,7 +197,7 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
       return `the cache is at revision ${this.#revision} and did not reach ${revision} within ${timeoutMs} ms${why}`;
     };
     const waited = this.#waiters.wait(revision, { signal, timeoutMs, late });
-    this.#askProgress();
+    this.#requestProgress();
     await waited.catch((error: unknown) => {
       throw (error instanceof DeadlineError && this.#refusal) || error;
     });
@@ -334,7 +334,7 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
     if (isRunning) {
       this.#state = { kind: 'current' };
       this.#cancelOutageTimer?.();
-      this.#askProgress();
+      this.#requestProgress();
     } else if (!this.isStale) {
       this.#state = { kind: 'stale', since: clock.now() };
       this.#cancelOutageTimer = clock.after(outageWarningMs, () => {
@@ -368,7 +368,7 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
     this.#waiters.reached(revision);
   }
 
-  #askProgress(): void {
+  #requestProgress(): void {
     this.#waiters.ask(() => (this.isStale ? undefined : this.#source.watch));
   }
 
@@ -436,15 +436,15 @@ export function startCache<Shaped>(
       },
     },
   );
-  const isOfLock = lockFilter(options);
+  const isLockKey = lockFilter(options);
   const cache: LiveCache<Shaped> = new LiveCache({
     watch: new Watch(watch, (event) => event),
     clock: wire.clock,
     timeoutMs,
     shape,
-    ignores: (event) => isOfLock(event) || leavesOut?.(event.kv) === true,
+    ignores: (event) => isLockKey(event) || leavesOut?.(event.kv) === true,
     withDefaults,
-    copy: new CopyCheck(client, () => watch.ranges, keysOnly),
+    copy: new RestoreDetector(client, () => watch.ranges, keysOnly),
     beforeChanges,
     onOutage: () => report(outageError(currentFailures(wire))),
     describe: () => describeFailures(currentFailures(wire)),
@@ -505,7 +505,7 @@ function warnOfFolderName(range: Selector): void {
 
 function warnOfLoss({ isFirst, events }: KeyChanges): void {
   const lost = isFirst
-    ? events.filter(({ type, kv }) => type === 'delete' && !isKeyOfTypes(kv))
+    ? events.filter(({ type, kv }) => type === 'delete' && !isShapeKey(kv))
     : [];
   if (lost.length === 0) return;
   warn(

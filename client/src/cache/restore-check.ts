@@ -13,7 +13,7 @@ const retryMs = 500;
  * Detects a restore by comparing a local copy of the keys with a store that has no history id. To a
  * freshly started gateway, a restored etcd looks like the original, so only the copy can reveal it.
  */
-export class CopyCheck {
+export class RestoreDetector {
   readonly #client: Client;
   readonly #ranges: () => readonly KeySelector[];
   readonly #keysOnly: boolean;
@@ -57,7 +57,7 @@ export class CopyCheck {
    * Resolves once the copy is verified, or the client has been told that the store was replaced.
    * @param advance moves the copy to a later revision, because its current one may be compacted.
    */
-  async run(signal: AbortSignal, moveOn: () => Promise<unknown>): Promise<void> {
+  async run(signal: AbortSignal, advance: () => Promise<unknown>): Promise<void> {
     const { store, clock } = wireOf(this.#client);
     while (this.isNeeded && !signal.aborted) {
       try {
@@ -65,7 +65,7 @@ export class CopyCheck {
         if (!isSame && !signal.aborted) store.checkRevision(0, this.#revision);
         return;
       } catch {
-        moveOn().catch(() => {});
+        advance().catch(() => {});
         await pause(clock, retryMs, signal);
       }
     }

@@ -1,7 +1,7 @@
 import { formatRequest, type MethodName, type ParamsOf } from '@lockstep/client/protocol';
 import type { Deadline } from '../base/timeout.ts';
 import type { LockstepError } from '../errors/errors.ts';
-import type { Ticket } from './exactly-once.ts';
+import type { RequestNumber } from './exactly-once.ts';
 
 export interface CallOptions {
   /**
@@ -28,7 +28,7 @@ export interface Call extends Deadline {
   readonly resolve: (result: unknown) => void;
   readonly reject: (reason: unknown) => void;
   attempts: number;
-  ticket: Ticket | undefined;
+  ticket: RequestNumber | undefined;
   /**
    * The `turn` parameter as JSON. A retry on a 1.0 member sends the same put without it, so it is
    * still applied only once.
@@ -41,11 +41,11 @@ export interface Call extends Deadline {
   cancelRetry: (() => void) | undefined;
 }
 
-type Given = Pick<Call, 'id' | 'method' | 'idempotent' | 'numbered' | 'timeoutMs'> &
+type CallInit = Pick<Call, 'id' | 'method' | 'idempotent' | 'numbered' | 'timeoutMs'> &
   Pick<Call, 'resolve' | 'reject'> & { readonly startedAt: number };
 
 export function newCall<Name extends MethodName>(
-  given: Given & { readonly method: Name },
+  given: CallInit & { readonly method: Name },
   params: ParamsOf<Name>,
 ): Call {
   const { id, method, idempotent, numbered, timeoutMs, startedAt, resolve, reject } = given;

@@ -2,8 +2,8 @@ import { requestLimits } from '@lockstep/client/protocol';
 import { TransientMap } from '../base/transient-map.ts';
 
 /** The request number of a write, for a client id assigned by the cluster. */
-export interface Ticket {
-  readonly ledger: Ledger;
+export interface RequestNumber {
+  readonly ledger: RequestSequence;
   readonly sequence: number;
 }
 
@@ -11,7 +11,7 @@ export interface Ticket {
  * Issues the request numbers of one client id. Limits the number of pending writes, because the cluster stores only a
  * limited number of replies.
  */
-export class Ledger {
+export class RequestSequence {
   readonly #idJson: string;
   #next = 1;
   readonly #open = new TransientMap<number, true>();
@@ -21,7 +21,7 @@ export class Ledger {
   }
 
   /** Returns undefined if too many writes are pending. */
-  issue(): Ticket | undefined {
+  issue(): RequestNumber | undefined {
     if (this.#next - this.#lowestOpen() >= requestLimits.onceRepliesMax) return undefined;
     const sequence = this.#next++;
     this.#open.set(sequence, true);
@@ -29,12 +29,12 @@ export class Ledger {
   }
 
   /** The cluster can discard the reply. */
-  settle({ sequence }: Ticket): void {
+  settle({ sequence }: RequestNumber): void {
     this.#open.delete(sequence);
   }
 
   /** Returns the parameter `once` as JSON. */
-  once({ sequence }: Ticket): string {
+  once({ sequence }: RequestNumber): string {
     return `{"clientId":${this.#idJson},"sequence":${sequence},"ackedBelow":${this.#lowestOpen()}}`;
   }
 

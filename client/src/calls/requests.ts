@@ -10,7 +10,7 @@ import {
   requestLimits,
 } from '@lockstep/client/protocol';
 import { callFault, traceCall, traceEnd } from '#platform';
-import { afterThisTask, type Clock, onAbort } from '../base/clock.ts';
+import { inMicrotask, type Clock, onAbort } from '../base/clock.ts';
 import { backoffMs } from '../base/durations.ts';
 import { checkDeadline, DeadlineTimers } from '../base/timeout.ts';
 import { TransientMap } from '../base/transient-map.ts';
@@ -29,7 +29,7 @@ import {
 import { describeFailures, type Failures, unavailable } from '../transport/connection-failures.ts';
 import type { TransportEnd } from '../transport/transport.ts';
 import { type Call, type CallOptions, frameOf, isTooLarge, newCall } from './call.ts';
-import { Ledger, type Ticket } from './exactly-once.ts';
+import { RequestSequence, type RequestNumber } from './exactly-once.ts';
 
 export interface RequestSettings {
   readonly callTimeoutMs: number;
@@ -58,7 +58,7 @@ const retryCapMs = 500;
  * A member can return these errors before it checks whether an earlier attempt was applied, so the outcome remains
  * unknown.
  */
-const inconclusive: ReadonlySet<LockstepError['code']> = new Set([
+const inconclusiveCodes: ReadonlySet<LockstepError['code']> = new Set([
   'client_expired',
   'no_space',
   'corrupt',
@@ -88,7 +88,7 @@ export class Requests {
   #nextId = 1;
   #flushing = false;
   #whenIdle: (() => void) | undefined;
-  #ledger: Ledger | undefined;
+  #ledger: RequestSequence | undefined;
   #registration: Call | undefined;
 
   constructor(link: RequestLink, clock: Clock, settings: RequestSettings) {
@@ -216,7 +216,7 @@ export class Requests {
     }
     const failure = errorFromWire(error);
     if (failure.code === 'corrupt') this.#retryElsewhere(call, failure);
-    else this.#failed(call, failure);
+    else this.#onFailed(call, failure);
   }
 
   /** A corrupt member rejects calls without running them, so they fail only if there is no better member. */
@@ -226,7 +226,7 @@ export class Requests {
     this.#link.failover.report('corrupt', error.message, (hasLeft) => {
       if (!this.#delayed.delete(call.id)) return;
       if (hasLeft) this.#lost(call, { reason: error.message, inOrder: true });
-      else this.#failed(call, error);
+      else this.#onFailed(call, error);
     });
   }
 
@@ -275,7 +275,7 @@ export class Requests {
   }
 
   /** Assigns request numbers to waiting writes, in order, while numbers are available. */
-  #number(): void {
+  #assignNumbers(): void {
     if (this.#unnumbered.size === 0) return;
     if (this.#ledger === undefined) {
       this.#register();
@@ -300,8 +300,8 @@ export class Requests {
         numbered: false,
         timeoutMs,
         startedAt: this.#clock.now(),
-        resolve: (result) => this.#registered(result as ResultOf<'client.register'>),
-        reject: (error) => this.#notRegistered(error),
+        resolve: (result) => this.#onRegistered(result as ResultOf<'client.register'>),
+        reject: (error) => this.#onRegisterFailed(error),
       },
       {},
     );
@@ -309,13 +309,13 @@ export class Requests {
     this.#begin(registration);
   }
 
-  #registered({ clientId }: ResultOf<'client.register'>): void {
+  #onRegistered({ clientId }: ResultOf<'client.register'>): void {
     this.#registration = undefined;
-    this.#ledger = new Ledger(clientId);
+    this.#ledger = new RequestSequence(clientId);
     this.#flushSoon();
   }
 
-  #notRegistered(error: unknown): void {
+  #onRegisterFailed(error: unknown): void {
     this.#registration = undefined;
     if (error instanceof LockstepError && error.retryable) {
       this.#flushSoon();
@@ -326,7 +326,7 @@ export class Requests {
     }
   }
 
-  #failed(call: Call, error: LockstepError): void {
+  #onFailed(call: Call, error: LockstepError): void {
     if (error.code === 'client_expired' && call.ticket !== undefined) {
       if (call.ticket.ledger === this.#ledger) this.#ledger = undefined;
       if (!call.uncertain) {
@@ -346,14 +346,14 @@ export class Requests {
       return;
     }
     this.#settle(call);
-    if (!call.idempotent && (error.ambiguous || (call.uncertain && inconclusive.has(error.code)))) {
+    if (!call.idempotent && (error.ambiguous || (call.uncertain && inconclusiveCodes.has(error.code)))) {
       const message = `${call.method}: ${error.message}; it may or may not have taken effect`;
       call.reject(new AmbiguousError(message, error));
     } else call.reject(error);
   }
 
   /** After the client id expired, assigns a new number to a write that was certainly not applied. */
-  #renumber(call: Call, ticket: Ticket): void {
+  #renumber(call: Call, ticket: RequestNumber): void {
     ticket.ledger.settle(ticket);
     call.ticket = undefined;
     if (call.attempts > 0) {
@@ -385,14 +385,14 @@ export class Requests {
   #flushSoon(): void {
     if (this.#flushing) return;
     this.#flushing = true;
-    afterThisTask(() => {
+    inMicrotask(() => {
       this.#flushing = false;
       this.#flush();
     });
   }
 
   #flush(): void {
-    this.#number();
+    this.#assignNumbers();
     if (!this.#link.isUp || this.#waiting.size === 0) return;
     const frames: string[] = [];
     const { offersTurns, frameBytesMax = requestLimits.frameBytesMax } = this.#link.greeting();
@@ -404,7 +404,7 @@ export class Requests {
       const frame = frameOf(call, offersTurns);
       if (isTooLarge(frame, frameBytesMax)) {
         const message = `the request exceeds the member's limit of ${frameBytesMax} bytes`;
-        this.#failed(call, errorFromCode('request_too_large', message));
+        this.#onFailed(call, errorFromCode('request_too_large', message));
       } else frames.push(frame);
     }
     if (frames.length > 0) this.#link.send(frames);

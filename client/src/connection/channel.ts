@@ -2,7 +2,7 @@ import type { HeartbeatParams } from '@lockstep/client/protocol';
 import type { Clock } from '../base/clock.ts';
 import { startTimeout, type Timeout } from '../base/timeout.ts';
 import {
-  broken,
+  abnormalEnd,
   type ClientTls,
   type Dial,
   endpointUrl,
@@ -43,7 +43,7 @@ export class Channel {
     const { clock, connectTimeoutMs, dial, tls } = options;
     const fail = (reason: string): void => {
       this.close();
-      handler.closed(broken(reason));
+      handler.closed(abnormalEnd(reason));
     };
     const events: TransportHandler = {
       // Wait for the greeting instead, because other servers accept WebSocket connections too.

@@ -1,4 +1,4 @@
-import { type Clock, within } from '../base/clock.ts';
+import { type Clock, waitAtMost } from '../base/clock.ts';
 import { TransientMap } from '../base/transient-map.ts';
 import { ClosedError } from '../errors/errors.ts';
 
@@ -61,7 +61,7 @@ export class LifeCycle {
   async close(connection: Connection, drainMs: number | undefined): Promise<boolean> {
     const { state } = this;
     this.#drainMs = Math.max(this.#drainMs, drainMs ?? drainMsDefault);
-    if (state.phase === 'open') this.#closed = this.#passPhases(connection, drainMs);
+    if (state.phase === 'open') this.#closed = this.#runPhases(connection, drainMs);
     else if (drainMs) {
       state.awaitsLocks = true;
       for (const lock of this.locks ?? []) lock.countAsTask();
@@ -70,7 +70,7 @@ export class LifeCycle {
     return this.#closed;
   }
 
-  async #passPhases(connection: Connection, givenMs: number | undefined): Promise<boolean> {
+  async #runPhases(connection: Connection, givenMs: number | undefined): Promise<boolean> {
     const { clock } = connection;
     const beganAt = clock.now();
     const leftMs = (): number => beganAt + this.#drainMs - clock.now();
@@ -84,7 +84,7 @@ export class LifeCycle {
     this.closing.abort(new ClosedError());
     for (let waitedMs = 0; waitedMs < this.#drainMs && this.tasks?.size; ) {
       waitedMs = this.#drainMs;
-      await within(clock, leftMs(), this.tasks.drain(state));
+      await waitAtMost(clock, leftMs(), this.tasks.drain(state));
     }
     this.cutOff = [...(this.tasks?.keys() ?? [])];
     state.phase = 'ending';
@@ -92,7 +92,7 @@ export class LifeCycle {
     if (this.#drainMs > 0 && connection.isUp) {
       // Tasks that used up the time must not prevent the release of other locks.
       const ms = Math.max(leftMs(), Math.min(this.#drainMs, endingMsMin));
-      await within(clock, ms, Promise.all(ends));
+      await waitAtMost(clock, ms, Promise.all(ends));
     }
     state.phase = 'closed';
     connection.close();
@@ -225,7 +225,7 @@ class Tasks extends TransientMap<Task, Task> {
    */
   async endCallers(): Promise<void> {
     // The functions that await the caller are known only after they have returned their promises.
-    for (let turn = 0; turn < 3; turn++) await undefined;
+    for (let tick = 0; tick < 3; tick++) await undefined;
     for (const task of this.keys()) if (task.isCaller()) this.#end(task);
   }
 

@@ -45,7 +45,7 @@ export interface Attempt {
 }
 
 /** Prevents a client from cycling, with no delay, through members that keep dropping it. */
-const workedMs = 1_000;
+const workingMsMin = 1_000;
 
 export const checksPerSilence = 5;
 
@@ -58,8 +58,8 @@ export const checksPerSilence = 5;
  */
 export class ConnectionMachine {
   readonly #settings: ConnectionSettings;
-  readonly #given: readonly string[];
-  #found: readonly string[] = [];
+  readonly #configured: readonly string[];
+  #discovered: readonly string[] = [];
   #members: readonly string[] = [];
   #endpoints: readonly string[];
   #current = -1;
@@ -71,7 +71,7 @@ export class ConnectionMachine {
   readonly #lastFailures = new Map<string, ConnectionFailure>();
 
   constructor(endpoints: readonly string[], settings: ConnectionSettings) {
-    this.#given = endpoints;
+    this.#configured = endpoints;
     this.#endpoints = endpoints;
     this.#settings = settings;
   }
@@ -126,7 +126,7 @@ export class ConnectionMachine {
 
   lost(now: number, failure: ConnectionFailure): void {
     const lastedMs = now - (this.#openedAt ?? now);
-    this.#hasWorked = lastedMs >= workedMs;
+    this.#hasWorked = lastedMs >= workingMsMin;
     // Keep one failure even after a stable connection, so that clients don't all reconnect
     // simultaneously to a restarted single member.
     this.#failures = lastedMs >= this.#settings.stableMs ? 1 : this.#failures + 1;
@@ -158,14 +158,14 @@ export class ConnectionMachine {
 
   /** Sets the endpoints from the DNS. If the lookup took the place of an attempt, continues with the first endpoint. */
   setFound(endpoints: readonly string[]): void {
-    this.#found = endpoints;
+    this.#discovered = endpoints;
     this.#update();
     if (isDomain(this.endpoint ?? '')) this.#current = -1;
   }
 
   #update(current = this.endpoint): void {
     // Keep the current endpoint, even if it is no longer in the member list.
-    const all = [...this.#given, ...this.#found, ...this.#members].concat(current ?? []);
+    const all = [...this.#configured, ...this.#discovered, ...this.#members].concat(current ?? []);
     // Domains are last, so that the client asks the DNS again when no other endpoint answers.
     this.#endpoints = [...new Set(all)].sort((a, b) => Number(isDomain(a)) - Number(isDomain(b)));
     this.#current = this.#endpoints.indexOf(current ?? '');

@@ -5,7 +5,7 @@ import { messageOf } from '../base/error-message.ts';
 import { startTimeout } from '../base/timeout.ts';
 import { ClosedError } from '../errors/errors.ts';
 import {
-  broken,
+  abnormalEnd,
   type ClientTls,
   type Dial,
   isDomain,
@@ -91,7 +91,7 @@ export class Link {
   drop(reason: string, next?: Channel): void {
     if (this.#channel === undefined) return;
     this.#channel.close();
-    this.#lost(broken(reason), next);
+    this.#onLost(abnormalEnd(reason), next);
   }
 
   close(): void {
@@ -114,12 +114,12 @@ export class Link {
         return void this.#connect();
       }
       const channel: Channel = new Channel(endpoint, options, {
-        greeted: (greeting) => this.#greeted(channel, greeting),
-        closed: (end) => this.#closed(channel, end),
+        greeted: (greeting) => this.#onGreeting(channel, greeting),
+        closed: (end) => this.#onClosed(channel, end),
       });
       this.#setChannel(channel);
     } catch (error) {
-      if (!signal.aborted) this.#lost(broken(messageOf(error)));
+      if (!signal.aborted) this.#onLost(abnormalEnd(messageOf(error)));
     }
   }
 
@@ -147,11 +147,11 @@ export class Link {
     return [greeting.clusterId, ...(greeting.formerClusterIds ?? [])].includes(first.clusterId);
   }
 
-  #greeted(channel: Channel, greeting: HeartbeatParams): void {
+  #onGreeting(channel: Channel, greeting: HeartbeatParams): void {
     const mismatch = this.#handler.mismatch(greeting);
     if (mismatch !== undefined) {
       channel.close();
-      return this.#lost(broken(mismatch, 'foreign'));
+      return this.#onLost(abnormalEnd(mismatch, 'foreign'));
     }
     this.#setChannel(channel);
     const use = (): void => this.#use(channel, greeting);
@@ -183,7 +183,7 @@ export class Link {
         alive();
         this.#handler.frame(text, message);
       },
-      closed: (end) => this.#closed(channel, end),
+      closed: (end) => this.#onClosed(channel, end),
     });
   }
 
@@ -196,11 +196,11 @@ export class Link {
     });
   }
 
-  #closed(channel: Channel, end: TransportEnd): void {
-    if (channel === this.#channel) this.#lost(end);
+  #onClosed(channel: Channel, end: TransportEnd): void {
+    if (channel === this.#channel) this.#onLost(end);
   }
 
-  #lost(end: TransportEnd, next?: Channel): void {
+  #onLost(end: TransportEnd, next?: Channel): void {
     const wasUp = this.isUp;
     if (wasUp) this.#state = 'reconnecting';
     this.#setChannel(undefined);
@@ -213,6 +213,6 @@ export class Link {
     if (signal.aborted) return next?.close();
     if (next?.heartbeat === undefined) return void this.#connect();
     this.#machine.select(next.endpoint);
-    this.#greeted(next, next.heartbeat);
+    this.#onGreeting(next, next.heartbeat);
   }
 }

@@ -42,7 +42,7 @@ export class Login {
   readonly #send: (frame: string) => void;
   /** The token of the last login. Reusing it saves the member a password check. */
   #token: { readonly text: string; readonly expiresAt: number } | undefined;
-  #underWay = false;
+  #inProgress = false;
   #loginError: unknown;
   #cancelNext: () => void = () => {};
 
@@ -71,13 +71,13 @@ export class Login {
   }
 
   down(): void {
-    this.#underWay = false;
+    this.#inProgress = false;
     this.#loginError = undefined;
     this.#cancelNext();
   }
 
   reply(result: unknown, error: unknown): void {
-    this.#underWay = false;
+    this.#inProgress = false;
     if (error === undefined) return this.#loggedIn(isObject(result) ? result : {});
     const { code, retryable } = dataOf(error);
     if (code === 'auth_not_enabled') return;
@@ -90,7 +90,7 @@ export class Login {
       this.#loginError = error;
       const end = this.#clock.now() + refusedMs;
       if (this.#read === undefined) this.#later(refusedMs, () => this.#forgive());
-      else this.#waitForOthers(this.#read, end);
+      else this.#pollCredentials(this.#read, end);
     }
   }
 
@@ -102,13 +102,13 @@ export class Login {
    * After a rejected login, polls `read` until it returns different credentials or `end` is
    * reached.
    */
-  #waitForOthers(read: () => Promise<ClientAuth | undefined>, end: number): void {
+  #pollCredentials(read: () => Promise<ClientAuth | undefined>, end: number): void {
     const rejected = JSON.stringify(this.#auth);
     this.#later(Math.min(rereadMs, end - this.#clock.now()), async () => {
       const given = await read().catch(() => undefined);
-      if (this.#loginError === undefined || this.#underWay) return;
+      if (this.#loginError === undefined || this.#inProgress) return;
       if (given !== undefined && JSON.stringify(given) !== rejected) this.#renew();
-      else if (this.#clock.now() < end) this.#waitForOthers(read, end);
+      else if (this.#clock.now() < end) this.#pollCredentials(read, end);
       else this.#forgive();
     });
   }
@@ -120,7 +120,7 @@ export class Login {
   translate(error: unknown): unknown {
     if (!isObject(error) || !authenticationErrors.has(dataOf(error).code)) return error;
     if (this.#loginError !== undefined) return this.#loginError;
-    if (!this.#underWay) {
+    if (!this.#inProgress) {
       this.#token = undefined;
       this.#renew();
     }
@@ -149,14 +149,14 @@ export class Login {
   /** Logs in again, with new credentials if a function returns them. */
   #renew(): void {
     if (this.#read === undefined) return this.#logIn();
-    this.#underWay = true;
+    this.#inProgress = true;
     this.load().then(
       () => {
-        if (this.#underWay) this.#logIn();
+        if (this.#inProgress) this.#logIn();
       },
       ({ message }: Error) => {
-        if (!this.#underWay) return;
-        this.#underWay = false;
+        if (!this.#inProgress) return;
+        this.#inProgress = false;
         const data = { code: 'auth_failed', retryable: true, ambiguous: false };
         this.#loginError = { message, data };
         this.#later(retryMs, () => this.#renew());
@@ -165,7 +165,7 @@ export class Login {
   }
 
   #logIn(): void {
-    this.#underWay = true;
+    this.#inProgress = true;
     this.#loginError = undefined;
     this.#cancelNext();
     const known = this.#token;

@@ -19,7 +19,7 @@ export class StoreIdentity {
   #history: StoreHistory | undefined;
   #formerClusterIds: readonly string[] = [];
   /** The clusters that this client has seen replaced, with their history ids. */
-  readonly #left = new Map<string, string | undefined>();
+  readonly #replacedClusters = new Map<string, string | undefined>();
   readonly #epochs = new SeenEpochs();
   /** The revision up to which this connection has reported epochs. */
   epochsUntil = 0;
@@ -46,9 +46,9 @@ export class StoreIdentity {
     if (known === undefined || known.clusterId === clusterId) return undefined;
     // A second restore from an older backup has only an ancestor in common with the first.
     const isRelated = (id: string): boolean =>
-      id === known.clusterId || (this.#formerClusterIds.includes(id) && !this.#left.has(clusterId));
+      id === known.clusterId || (this.#formerClusterIds.includes(id) && !this.#replacedClusters.has(clusterId));
     // A restored store that loses its data reverts to the original cluster id, with a new history.
-    const isEmptied = historyId && (this.#left.get(clusterId) ?? historyId) !== historyId;
+    const isEmptied = historyId && (this.#replacedClusters.get(clusterId) ?? historyId) !== historyId;
     if (isEmptied || formerClusterIds.some(isRelated)) return undefined;
     return `the member belongs to cluster ${clusterId}, but this client expects cluster ${known.clusterId}`;
   }
@@ -66,9 +66,9 @@ export class StoreIdentity {
     if (mayBeReplaced) return undefined;
     // A member without a leader may have been left behind by its cluster.
     const isOtherHistory = hasLeader && this.relationTo({ clusterId, historyId }) !== 'same';
-    const isSetBack = epochs !== undefined && !this.#epochs.continueWith(epochs);
+    const isRolledBack = epochs !== undefined && !this.#epochs.continueWith(epochs);
     if (epochs ?? this.epochsUntil) this.epochsUntil = epochsUntil ?? Infinity;
-    if (isSetBack || isOtherCluster || isOtherHistory) {
+    if (isRolledBack || isOtherCluster || isOtherHistory) {
       this.#replace({ clusterId, historyId });
     } else {
       known.historyId ??= historyId;
@@ -101,7 +101,7 @@ export class StoreIdentity {
   relationTo({ clusterId, historyId }: StoreHistory): 'same' | 'replaced' | 'foreign' {
     const now = this.#history;
     if (now?.clusterId !== clusterId) {
-      const isFormer = this.#formerClusterIds.includes(clusterId) || this.#left.has(clusterId);
+      const isFormer = this.#formerClusterIds.includes(clusterId) || this.#replacedClusters.has(clusterId);
       return isFormer ? 'replaced' : 'foreign';
     }
     const isKnown = now.historyId !== undefined && historyId !== undefined;
@@ -109,7 +109,7 @@ export class StoreIdentity {
   }
 
   #replace(history: StoreHistory): void {
-    if (this.#history) this.#left.set(this.#history.clusterId, this.#history.historyId);
+    if (this.#history) this.#replacedClusters.set(this.#history.clusterId, this.#history.historyId);
     this.#history = history;
     this.seenRevision = this.#epochs.revision = 0;
     this.#onReplaced();

@@ -29,7 +29,7 @@ import type {
 import {
   deleteParams,
   deleteReply,
-  given,
+  pickSet,
   putParams,
   putReply,
   rangeParams,
@@ -319,7 +319,7 @@ export class Client implements AsyncDisposable {
   /** Discards key history older than a revision. @throws CompactedError, InvalidError. */
   async compact(revision: number, options: CompactOptions = {}): Promise<HeaderReply> {
     checkKeyOptions('compact()', options);
-    const params = { revision, ...given(options, ['physical', 'advance']) };
+    const params = { revision, ...pickSet(options, ['physical', 'advance']) };
     const { header } = await this.#wire.requests.call('kv.compact', params, options);
     return { header };
   }

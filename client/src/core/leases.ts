@@ -9,7 +9,7 @@ import { checkLeaseRequest } from '#platform';
 import type { CallOptions } from '../calls/call.ts';
 import type { Requests } from '../calls/requests.ts';
 import { errorFromCode } from '../errors/errors.ts';
-import { given } from '../kv/params.ts';
+import { pickSet } from '../kv/params.ts';
 
 export interface LeaseRequest {
   /** Time to live in seconds. The cluster raises it to its minimum TTL if necessary. */
@@ -72,7 +72,7 @@ export class Leases {
 
   /** Returns a lease's remaining TTL and keys, or undefined if the lease does not exist. */
   async timeToLive(id: LeaseId, options: TimeToLiveOptions = {}): Promise<LeaseInfo | undefined> {
-    const params = { id, ...given(options, ['keys']) };
+    const params = { id, ...pickSet(options, ['keys']) };
     const result = await this.#requests.call('lease.timeToLive', params, options);
     const { header, ttl, grantedTtl, keys = [] } = result;
     return ttl < 0 ? undefined : { header, id, ttl, grantedTtl, keys };

@@ -94,11 +94,11 @@ export class Wire {
       },
       {
         mismatch: (greeting) => this.store.mismatch(greeting),
-        greeted: (greeting) => this.#greeted(greeting),
+        greeted: (greeting) => this.#onGreeting(greeting),
         connecting: () => this.#setStatus('connecting'),
-        up: () => this.#up(),
-        frame: (text, message) => this.#frame(text, message),
-        down: (end) => this.#down(end),
+        up: () => this.#onUp(),
+        frame: (text, message) => this.#onFrame(text, message),
+        down: (end) => this.#onDown(end),
       },
     );
     this.#link = link;
@@ -273,13 +273,13 @@ export class Wire {
     connectionChannel.publish(this.statuses.now);
   }
 
-  #greeted(greeting: HeartbeatParams): void {
+  #onGreeting(greeting: HeartbeatParams): void {
     this.store.epochsUntil = 0;
     this.greeting = greeting;
     this.store.check(greeting);
   }
 
-  #up(): void {
+  #onUp(): void {
     this.#setStatus('connected');
     this.#login?.up();
     this.requests.up();
@@ -291,7 +291,7 @@ export class Wire {
     this.#readMembers();
   }
 
-  #down(end: TransportEnd): void {
+  #onDown(end: TransportEnd): void {
     this.#login?.down();
     this.watcher.down();
     this.requests.down(end);
@@ -324,7 +324,7 @@ export class Wire {
     );
   }
 
-  #frame(text: string, message: unknown): void {
+  #onFrame(text: string, message: unknown): void {
     const problem = dispatch(text, this.#receiver, message);
     if (problem !== undefined) this.#link.drop(problem);
   }

@@ -37,7 +37,7 @@ export interface AgedLayer extends Layer {
  * Explains why a folder's types may be hidden from the user, and which permission would fix that. A
  * root-level document is ignored, because it is rare and hidden from almost everyone.
  */
-export function cureOfDoubt(folder: string, hidden: readonly string[]): string | undefined {
+export function remedyOfDoubt(folder: string, hidden: readonly string[]): string | undefined {
   const keys = hidden.filter(
     (one) => one !== shapeName && folder.startsWith(one.slice(0, -shapeName.length)),
   );
@@ -65,19 +65,19 @@ export function doubtOfTypes(
   hidden: readonly string[],
   matters: (name: string) => boolean = () => true,
 ): string | undefined {
-  const cure = cureOfDoubt(folder, hidden);
-  if (cure === undefined) return undefined;
+  const remedy = remedyOfDoubt(folder, hidden);
+  if (remedy === undefined) return undefined;
   const kinds = kindsIn(wholeShape(values, outer));
   const untyped = [...values].filter(
     ([name]) => !kinds.has(name) && describedFolder(name) === undefined,
   );
   const isImported = looksImported(untyped.map(([name]) => createRevisionOf(name)));
-  const isInDoubt = ([name, text]: readonly [string, string]): boolean =>
+  const isAmbiguous = ([name, text]: readonly [string, string]): boolean =>
     matters(name) &&
     (isImported ? valueIn(text) !== valueIn(text, textKind) : isChangedAsNumber(text));
-  const [name] = untyped.find(isInDoubt) ?? [];
+  const [name] = untyped.find(isAmbiguous) ?? [];
   if (name === undefined) return undefined;
-  return `cannot tell whether ${folder}${name} and other values are strings, ${cure}`;
+  return `cannot tell whether ${folder}${name} and other values are strings, ${remedy}`;
 }
 
 /**

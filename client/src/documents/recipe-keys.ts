@@ -5,7 +5,7 @@
 import type { WireBytes } from '@lockstep/client/protocol';
 
 /** The default fleet's records and their sibling keys; see `FleetKeys`. */
-const ofReboots =
+const defaultFleetKeys =
   /^reboot(?:\.(?:history|coordinator|notified|untold))?\/|^reboot\.(?:coordinator\.door|webhook-secret)$/;
 
 /** Returns the job's name if this could be a job's record or pause key. */
@@ -27,7 +27,7 @@ export function isProgramRecord(
   selected = '',
 ): boolean {
   if (typeof key !== 'string' || key === selected) return false;
-  if (ofReboots.test(key)) return !ofReboots.test(selected);
+  if (defaultFleetKeys.test(key)) return !defaultFleetKeys.test(selected);
   if (/.\.(?:job-pause|once\/(?:start|runs))$/s.test(key)) return true;
   // Ordinary settings could also use the next two names.
   if (typeof value !== 'string') return false;
@@ -38,7 +38,7 @@ export function isProgramRecord(
 /** Only a fleet has such keys. They sort before its other keys, and begin with its name. */
 const fleetMark = /^(.+)\.(?:history\/\d{15}-[^/]+|coordinator\.door)$/s;
 /** The part of a record's key after the fleet name. */
-const afterFleet =
+const fleetKeySuffix =
   /^(?:\.(?:history|notified|untold)\/|\.(?:coordinator\.door|webhook-secret)$|\/(?:fleet|guard|store)$|\/(?:groups|hosts|alive|now|pauses|paces|conditions|breakers|failures)\/)/;
 
 /**
@@ -54,7 +54,7 @@ export function recordFilter(
     const fleet = fleetMark.exec(key)?.[1];
     if (fleet?.startsWith(selected)) fleets.add(fleet);
     for (const name of fleets)
-      if (key.startsWith(name) && afterFleet.test(key.slice(name.length))) return true;
+      if (key.startsWith(name) && fleetKeySuffix.test(key.slice(name.length))) return true;
     return isProgramRecord(key, value, selected);
   };
 }

@@ -220,7 +220,7 @@ export function outerShape(
 }
 
 /** Returns the part of a shape that describes one of its folders; undefined if it has none. */
-function partOf(shape: Shape, folder: string): Shape | undefined {
+function subshapeOf(shape: Shape, folder: string): Shape | undefined {
   const below = (names: DocumentObject, rest: string): DocumentObject => {
     let found: DocumentObject = new Map();
     const cut = new Map<string, DocumentValue>();
@@ -228,9 +228,9 @@ function partOf(shape: Shape, folder: string): Shape | undefined {
       // A name may contain slashes.
       if (name.startsWith(rest)) cut.set(name.slice(rest.length), value);
       else if (isDocumentObject(value) && rest.startsWith(`${name}/`))
-        found = joinedNames(below(value, rest.slice(name.length + 1)), found);
+        found = mergeNames(below(value, rest.slice(name.length + 1)), found);
     }
-    return joinedNames(cut, found);
+    return mergeNames(cut, found);
   };
   const names = below(shape.names, folder);
   return names.size === 0 ? undefined : { ...shape, names };
@@ -242,7 +242,7 @@ function partOf(shape: Shape, folder: string): Shape | undefined {
  */
 export function describedBy(above: ReadonlyMap<string, Shape>, prefix: string): Shape | undefined {
   const parts = [...above].flatMap(
-    ([folder, shape]) => partOf(shape, prefix.slice(folder.length)) ?? [],
+    ([folder, shape]) => subshapeOf(shape, prefix.slice(folder.length)) ?? [],
   );
   const whole = parts.reduceRight<Shape | undefined>(joined, undefined);
   return whole && overridden(whole, parts);
@@ -271,14 +271,14 @@ export function joined(old: Shape | undefined, recent: Shape): Shape {
   const overrides = recent.overrides || old.overrides;
   return {
     indent: recent.indent,
-    names: joinedNames(old.names, recent.names),
+    names: mergeNames(old.names, recent.names),
     plainNames,
     overrides,
     isFlat: recent.isFlat && old.isFlat,
   };
 }
 
-function joinedNames(old: DocumentObject, recent: DocumentObject): DocumentObject {
+function mergeNames(old: DocumentObject, recent: DocumentObject): DocumentObject {
   return addNames(new Map(recent), old);
 }
 
@@ -291,7 +291,7 @@ export function addNames(
     const now = all.get(name);
     if (now === undefined || (!isDocumentObject(value) && isVacant(now))) all.set(name, value);
     else if (isDocumentObject(now) && isDocumentObject(value))
-      all.set(name, joinedNames(value, now));
+      all.set(name, mergeNames(value, now));
   }
   return all;
 }

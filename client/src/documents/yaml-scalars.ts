@@ -1,7 +1,7 @@
 /** The unquoted scalars that YAML 1.1 and 1.2 parse differently. */
 
 /** Patterns for the implicit scalar types in YAML 1.1 that YAML 1.2 doesn't share. */
-const typedInOldYaml = [
+const yaml11Patterns = [
   /^(?:[yYnN]|[Yy]es|YES|[Nn]o|NO|[Oo]n|ON|[Oo]ff|OFF)$/,
   /^[-+]?(?:0b[01_]+|0x[\da-fA-F_]+)$/,
   /^[-+]?(?:\d[\d_]*)?(?:\.[\d_]*)?(?:[eE][-+]?\d+)?$/,
@@ -39,5 +39,5 @@ export function isWord(text: string): boolean {
   if (isLikeHash(text) || /^0o[0-7]+$/.test(text)) return true;
   if (isJsonNumber(text) || /^(?:0x[\da-fA-F]+|(?!-?0\d)-?\d*\.\d*|[-+]?\.?)$/.test(text))
     return false;
-  return /[\da-zA-Z]/.test(text) && typedInOldYaml.some((pattern) => pattern.test(text));
+  return /[\da-zA-Z]/.test(text) && yaml11Patterns.some((pattern) => pattern.test(text));
 }

@@ -303,7 +303,7 @@ export function errorFromWire(wire: unknown): LockstepError {
 }
 
 /** Quotes and shortens a key for use in a message. */
-export function quoted(key: KeySelector['key']): string {
+export function quoteKey(key: KeySelector['key']): string {
   const text = JSON.stringify(key ?? '');
   return text.length <= 80 ? text : `${text.slice(0, 76)}..."`;
 }

@@ -7,11 +7,11 @@ import { wireOf } from '../core/wire.ts';
 import { LeaseNotFoundError } from '../errors/errors.ts';
 import { untilGone } from '../runtime/process-table-node.ts';
 import type { GuardedLease } from '../session/lease-guard.ts';
-import { type Orders, parseOrders } from './messages-node.ts';
-import { endWork, withCommandFound } from './orphan-processes-node.ts';
+import { type Instructions, parseInstructions } from './messages-node.ts';
+import { endWork, locateCommand } from './orphan-processes-node.ts';
 
 /** A supervisor may wait for the guardian before it restarts the holder. */
-const patienceMs = 5_000;
+const waitMsMax = 5_000;
 /** The delay before also trying the next member, because a frozen member never returns an error. */
 const nextMemberMs = 150;
 
@@ -20,33 +20,33 @@ const nextMemberMs = 150;
  * exits.
  */
 export async function actAfterDeath(): Promise<never> {
-  const orders = parseOrders(await text(process.stdin));
-  if (orders === undefined) process.exit(0);
+  const instructions = parseInstructions(await text(process.stdin));
+  if (instructions === undefined) process.exit(0);
   try {
-    await untilWorkHasEnded(orders);
-    await revokeAll(orders);
+    await untilWorkHasEnded(instructions);
+    await revokeAll(instructions);
     process.exit(0);
   } catch (error) {
     const why = messageOf(error instanceof AggregateError ? error.errors[0] : error);
-    const locks = `the locks held by process ${orders.pids.holder}`;
+    const locks = `the locks held by process ${instructions.pids.holder}`;
     console.error(`lockstep: ${locks} will not be released until their TTL expires: ${why}`);
     process.exit(1);
   }
 }
 
-async function untilWorkHasEnded(orders: Orders): Promise<void> {
-  const known = { ...orders, work: await withCommandFound(orders) };
+async function untilWorkHasEnded(instructions: Instructions): Promise<void> {
+  const known = { ...instructions, work: await locateCommand(instructions) };
   let survivor: string | undefined = 'its work';
   const isAlive = async (): Promise<boolean> => {
     // A single scan can miss a process that forks and exits while it runs.
     survivor = (await endWork(known)) ?? (await endWork(known));
     return survivor !== undefined;
   };
-  if (!(await untilGone(isAlive, patienceMs))) throw new Error(`${survivor} may still be running`);
+  if (!(await untilGone(isAlive, waitMsMax))) throw new Error(`${survivor} may still be running`);
 }
 
-async function revokeAll({ endpoints, credentials, leases }: Orders): Promise<void> {
-  const options = { ...credentials, learnEndpoints: false, callTimeoutMs: patienceMs };
+async function revokeAll({ endpoints, credentials, leases }: Instructions): Promise<void> {
+  const options = { ...credentials, learnEndpoints: false, callTimeoutMs: waitMsMax };
   const clients = endpoints.map((endpoint) => new Client({ ...options, endpoints: endpoint }));
   const revoke = async ({ leaseId: id, handoverDelayMs }: GuardedLease): Promise<void> => {
     await sleep(handoverDelayMs);

@@ -9,7 +9,7 @@ import { ownProcess } from '../runtime/process-table-node.ts';
 import type { Guard, GuardedLease } from '../session/lease-guard.ts';
 import type { ClientTls } from '../transport/transport.ts';
 import { GuardianProcess } from './guardian-process-node.ts';
-import type { Work } from './messages-node.ts';
+import type { Workload } from './messages-node.ts';
 
 /** A wrapper does no work itself, but runs a command. */
 type HolderKind = 'program' | 'wrapper';
@@ -19,7 +19,7 @@ const refreshMsMax = 60_000;
 
 /** Revokes the leases of one client when this process has died. Runs while it has leases. */
 export class Guardian {
-  static readonly #ofClients = new WeakMap<Client, Guardian>();
+  static readonly #byClient = new WeakMap<Client, Guardian>();
   readonly #client: Client;
   readonly #wire: Wire;
   readonly #process: GuardianProcess;
@@ -32,7 +32,7 @@ export class Guardian {
     this.#wire = wireOf(client);
     this.#process = new GuardianProcess(file);
     this.#holder = holder;
-    Guardian.#ofClients.set(client, this);
+    Guardian.#byClient.set(client, this);
     void this.#process.tell({
       work: { kind: holder === 'program' ? 'children' : 'nothing' },
       group: 0,
@@ -51,7 +51,7 @@ export class Guardian {
   /** @throws InvalidError if the guardian does not start. */
   static async guard(client: Client, lease: GuardedLease): Promise<Guard> {
     const guardian =
-      Guardian.#ofClients.get(client) ?? new Guardian(client, programFile(), 'program');
+      Guardian.#byClient.get(client) ?? new Guardian(client, programFile(), 'program');
     guardian.#leases.add(lease);
     try {
       await guardian.#refresh();
@@ -69,13 +69,13 @@ export class Guardian {
   /**
    * Resolves once the guardian knows which work must end with this process. @throws InvalidError.
    */
-  async setWork(work: Work): Promise<void> {
+  async setWork(work: Workload): Promise<void> {
     const group = work.kind === 'command' ? work.pid : 0;
-    checkTold(await this.#process.tell({ group, work, endpoints: this.#wire.endpoints }));
+    assertDelivered(await this.#process.tell({ group, work, endpoints: this.#wire.endpoints }));
   }
 
   dismiss(): void {
-    Guardian.#ofClients.delete(this.#client);
+    Guardian.#byClient.delete(this.#client);
     clearTimeout(this.#timer);
     this.#leases.clear();
     this.#process.dismiss();
@@ -93,7 +93,7 @@ export class Guardian {
     const credentials = { tls: tls && asText(tls), auth };
     const { endpoints } = this.#wire;
     const leases = [...this.#leases];
-    checkTold(await this.#process.tell({ holder, credentials, endpoints, leases }));
+    assertDelivered(await this.#process.tell({ holder, credentials, endpoints, leases }));
   }
 
   /** Refreshes periodically, because the client discovers members and its credentials rotate. */
@@ -106,7 +106,7 @@ export class Guardian {
   }
 }
 
-function checkTold(failure: Error | undefined): void {
+function assertDelivered(failure: Error | undefined): void {
   if (failure === undefined) return;
   throw invalid(
     `the helper process that releases locks after a crash is not running: ${failure.message}`,

@@ -5,7 +5,7 @@
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { guardianArgument } from '../base/guardian-argument.ts';
-import { type Orders, orderNames } from './messages-node.ts';
+import { type Instructions, instructionNames } from './messages-node.ts';
 
 const shell = '/bin/sh';
 
@@ -19,11 +19,11 @@ const shell = '/bin/sh';
  */
 const script = `# guardian
 trap '' HUP INT QUIT TERM USR1 USR2 PIPE
-unset name value ${orderNames.join(' ')}
+unset name value ${instructionNames.join(' ')}
 while read -r name value; do eval "$name=\\$value"; done
 [ "\${group:-0}" -gt 1 ] && kill -s KILL -- "-$group" 2>/dev/null
 for attempt in 1 2 3; do
-  said=$(printf '%s\\n' ${orderNames.map((name) => `"${name} $${name}"`).join(' ')} |
+  said=$(printf '%s\\n' ${instructionNames.map((name) => `"${name} $${name}"`).join(' ')} |
     "$GUARDIAN_NODE" \${GUARDIAN_FILE:+"$GUARDIAN_FILE"} "$GUARDIAN_ARGUMENT" 2>&1)
   [ $? -gt 128 ] || break
 done
@@ -44,9 +44,9 @@ export class GuardianProcess {
   }
 
   /** Resolves once the instructions would survive this process's death, or with an error. */
-  tell(orders: Partial<Omit<Orders, 'pids'>>): Promise<Error | undefined> {
+  tell(instructions: Partial<Omit<Instructions, 'pids'>>): Promise<Error | undefined> {
     let text = '';
-    for (const [name, value] of Object.entries(orders)) {
+    for (const [name, value] of Object.entries(instructions)) {
       const line = lineOf(name, value);
       if (this.#lines.get(name) !== line) text += line;
       this.#lines.set(name, line);

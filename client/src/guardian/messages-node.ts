@@ -12,17 +12,17 @@ import type { ClientTls } from '../transport/transport.ts';
  * The processes that work on the holder's behalf. `variable` is a `NAME=value` unique to the
  * command's environment.
  */
-export type Work =
+export type Workload =
   | { readonly kind: 'nothing' }
   | { readonly kind: 'children' }
   | { readonly kind: 'starting command'; readonly variable: string }
   | { readonly kind: 'command'; readonly variable: string; readonly pid: number };
 
-export interface Orders {
+export interface Instructions {
   readonly pids: { readonly holder: number; readonly guardian: number };
   /** Null if processes cannot be listed on this system. */
   readonly holder: ListedProcess | null;
-  readonly work: Work;
+  readonly work: Workload;
   /** The process group that the shell kills, or 0. The shell cannot read it from `work`. */
   readonly group: number;
   readonly credentials: {
@@ -33,7 +33,7 @@ export interface Orders {
   readonly leases: readonly GuardedLease[];
 }
 
-export const orderNames: readonly (keyof Orders)[] = [
+export const instructionNames: readonly (keyof Instructions)[] = [
   'pids',
   'holder',
   'work',
@@ -44,14 +44,14 @@ export const orderNames: readonly (keyof Orders)[] = [
 ];
 
 /** Returns undefined if the holder died before sending all instructions. */
-export function parseOrders(text: string): Orders | undefined {
+export function parseInstructions(text: string): Instructions | undefined {
   // The holder may have died in the middle of the last line.
   const lines = text.split('\n').slice(0, -1);
-  const orders: Record<string, unknown> = {};
-  for (const name of orderNames) {
+  const instructions: Record<string, unknown> = {};
+  for (const name of instructionNames) {
     const json = lines.findLast((line) => line.startsWith(`${name} `))?.slice(name.length + 1);
     if (!json) return undefined;
-    orders[name] = JSON.parse(json);
+    instructions[name] = JSON.parse(json);
   }
-  return orders as unknown as Orders;
+  return instructions as unknown as Instructions;
 }

@@ -8,10 +8,10 @@ import {
   livingProcesses,
   sendSignal,
 } from '../runtime/process-table-node.ts';
-import type { Orders, Work } from './messages-node.ts';
+import type { Instructions, Workload } from './messages-node.ts';
 
 /** Finds a command whose holder died before reporting its PID. */
-export async function withCommandFound({ work, holder }: Orders): Promise<Work> {
+export async function locateCommand({ work, holder }: Instructions): Promise<Workload> {
   if (work.kind !== 'starting command') return work;
   const first = await oldestWith(work.variable, (await processesSince(holder)) ?? []);
   return first ? { kind: 'command', variable: work.variable, pid: first.session } : work;
@@ -20,27 +20,27 @@ export async function withCommandFound({ work, holder }: Orders): Promise<Work> 
 /**
  * Kills a command's remaining processes. Describes what may still be running, or returns undefined.
  */
-export async function endWork(orders: Orders): Promise<string | undefined> {
-  const { pids, holder, work } = orders;
+export async function endWork(instructions: Instructions): Promise<string | undefined> {
+  const { pids, holder, work } = instructions;
   const group = work.kind === 'command' ? sendSignal(-work.pid, 'SIGKILL') : 'gone';
   const all = await processesSince(holder);
-  const survivor = all && (await survivorOf(orders, all));
+  const survivor = all && (await survivorOf(instructions, all));
   if (survivor !== undefined) return `its process ${survivor.pid}`;
   // Only the process list can distinguish a zombie from a live process.
-  const mayLive = (answer: typeof group): boolean =>
+  const mayBeAlive = (answer: typeof group): boolean =>
     answer === 'refused' || (answer === 'sent' && all === undefined);
-  if (work.kind === 'starting command' || mayLive(group)) return 'its command';
+  if (work.kind === 'starting command' || mayBeAlive(group)) return 'its command';
   const isListed = all?.some(({ pid }) => pid === pids.holder);
-  return isListed || mayLive(sendSignal(pids.holder, 0)) ? 'the process itself' : undefined;
+  return isListed || mayBeAlive(sendSignal(pids.holder, 0)) ? 'the process itself' : undefined;
 }
 
-async function processesSince(holder: Orders['holder']): Promise<ListedProcess[] | undefined> {
+async function processesSince(holder: Instructions['holder']): Promise<ListedProcess[] | undefined> {
   const since = holder?.startedAt ?? 0;
   return (await livingProcesses())?.filter(({ startedAt }) => startedAt >= since);
 }
 
 async function survivorOf(
-  { pids, holder, work }: Orders,
+  { pids, holder, work }: Instructions,
   all: readonly ListedProcess[],
 ): Promise<ListedProcess | undefined> {
   if (work.kind === 'children') {

@@ -1,6 +1,6 @@
 /** Conditional writes of a single key, each in one transaction. */
 import type { CallOptions } from '../calls/call.ts';
-import { ConflictError, invalid, KeyExistsError, quoted } from '../errors/errors.ts';
+import { ConflictError, invalid, KeyExistsError, quoteKey } from '../errors/errors.ts';
 import { type Bytes, KeyValue, type Selector, toWireBytes } from './key-value.ts';
 import { checkKeyOptions } from './option-names.ts';
 import type { DeleteOptions, DeleteReply, HeaderReply, PutOptions, PutReply } from './options.ts';
@@ -38,7 +38,7 @@ export function create(
       `${name} already exists (last written at revision ${modRevision})`,
       modRevision,
     );
-  return putIf(client, key, value, { ...options, ifRevision }, exists).then(written);
+  return putIf(client, key, value, { ...options, ifRevision }, exists).then(toWrittenReply);
 }
 
 export function update(
@@ -47,7 +47,7 @@ export function update(
   value: Bytes,
   options: UpdateOptions,
 ): Promise<WrittenReply> {
-  return putIf(client, key, value, options).then(written);
+  return putIf(client, key, value, options).then(toWrittenReply);
 }
 
 export function putIf(
@@ -71,13 +71,13 @@ export function deleteIf(
   return writeIf(client, key, op.delete(key, { prevKv: options.prevKv }), options);
 }
 
-function written({ header }: HeaderReply): WrittenReply {
+function toWrittenReply({ header }: HeaderReply): WrittenReply {
   return { revision: header.revision };
 }
 
 type Conflict = (name: string, modRevision: number, ifRevision: number) => ConflictError;
 
-const changed: Conflict = (name, modRevision, ifRevision) => {
+const modifiedError: Conflict = (name, modRevision, ifRevision) => {
   const now = modRevision === 0 ? 'does not exist' : `is at revision ${modRevision}`;
   return new ConflictError(`${name} ${now}, but ifRevision is ${ifRevision}`, modRevision);
 };
@@ -88,7 +88,7 @@ async function writeIf<Outcome extends { readonly revision: number }>(
   key: Bytes,
   write: Operation<Outcome>,
   { ifRevision, timeoutMs, signal }: DeleteOptions,
-  conflict = changed,
+  conflict = modifiedError,
 ): Promise<Omit<Outcome, 'revision'> & HeaderReply> {
   if (ifRevision === undefined) throw invalid('update() requires the ifRevision option');
   const reply = await client
@@ -98,7 +98,7 @@ async function writeIf<Outcome extends { readonly revision: number }>(
     .else(op.get(key, { keysOnly: true }))
     .commit({ timeoutMs, signal });
   if (!reply.succeeded)
-    throw conflict(quoted(toWireBytes(key)), reply.results[0].kv?.modRevision ?? 0, ifRevision);
+    throw conflict(quoteKey(toWireBytes(key)), reply.results[0].kv?.modRevision ?? 0, ifRevision);
   const { revision, ...outcome } = reply.results[0];
   return { header: { ...reply.header, revision }, ...outcome };
 }

@@ -23,20 +23,20 @@ import type {
 } from './options.ts';
 
 /** Requires every field, even if undefined, so that the compiler catches a forgotten new field. */
-type Whole<Params> = { readonly [Name in keyof Required<Params>]: Params[Name] };
+type AllFields<Params> = { readonly [Name in keyof Required<Params>]: Params[Name] };
 
 export function putParams(
   key: Bytes,
   value: Bytes | undefined,
   options: PutOptions & { readonly ignoreValue?: boolean | undefined },
-): Whole<Omit<PutParams, 'once'>> {
+): AllFields<Omit<PutParams, 'once'>> {
   refuseCondition(options);
   const { lease = noLease } = options;
   return {
     key: toWireBytes(key),
     value: value === undefined ? undefined : toWireBytes(value),
     lease: lease === noLease ? undefined : lease,
-    ...given(options, ['prevKv', 'ignoreValue', 'ignoreLease']),
+    ...pickSet(options, ['prevKv', 'ignoreValue', 'ignoreLease']),
   };
 }
 
@@ -59,7 +59,7 @@ type OtherRangeParams = Omit<
 
 export function rangeParams(selector: Selector, options: RangeOptions): RangeParams {
   const { sortOrder = 'none', sortTarget = 'key' } = options;
-  const others: Whole<OtherRangeParams> = given(options, rangeOptionNames);
+  const others: AllFields<OtherRangeParams> = pickSet(options, rangeOptionNames);
   const range = Object.assign(wireSelector(selector), others);
   if (sortOrder !== 'none') Object.assign(range, { sortOrder });
   if (sortTarget !== 'key') Object.assign(range, { sortTarget });
@@ -68,7 +68,7 @@ export function rangeParams(selector: Selector, options: RangeOptions): RangePar
 
 export function deleteParams(selector: Selector, options: DeleteOptions): DeleteRangeParams {
   refuseCondition(options);
-  return Object.assign(wireSelector(selector), given(options, ['prevKv']));
+  return Object.assign(wireSelector(selector), pickSet(options, ['prevKv']));
 }
 
 /**
@@ -80,7 +80,7 @@ export function refuseCondition(options: object): void {
 }
 
 /** Picks the options that are set. False and 0 are the defaults on the wire, so they are omitted too. */
-export function given<Options extends object, const Name extends keyof Options>(
+export function pickSet<Options extends object, const Name extends keyof Options>(
   options: Options,
   names: readonly Name[],
 ): { readonly [Each in Name]-?: Exclude<Options[Each], undefined> | undefined } {

@@ -154,12 +154,12 @@ function get(
 ): Operation<GetOutcome> {
   checkKeyOptions('op.get()', options);
   return read(key, options).map(({ kvs, more, revision }) =>
-    more && kvs.length === 0 ? omitted(revision) : { kv: kvs[0], revision },
+    more && kvs.length === 0 ? evictedOutcome(revision) : { kv: kvs[0], revision },
   );
 }
 
 /** The transaction did run, so throw only when the missing pair is accessed. */
-function omitted(revision: number): GetOutcome {
+function evictedOutcome(revision: number): GetOutcome {
   return {
     revision,
     get kv(): never {

@@ -5,7 +5,7 @@ import { type CacheOwner, type LiveCache, type StartedCache, startCache } from '
 import type { CallOptions } from '../calls/call.ts';
 import type { Client } from '../core/client.ts';
 import { foldersAbove, isReserved, shapeName } from '../documents/document.ts';
-import { cureOfDoubt } from '../documents/layers.ts';
+import { remedyOfDoubt } from '../documents/layers.ts';
 import { recordFilter } from '../documents/recipe-keys.ts';
 import { outerShape, type Shape, shapeOf } from '../documents/shape.ts';
 import { DeniedError, invalid, LockstepError } from '../errors/errors.ts';
@@ -18,7 +18,7 @@ type WatchOptions = CallOptions &
 type Folders = readonly [prefix: string, defaults?: string | undefined];
 
 /** Polling is necessary because the store doesn't announce new permissions. */
-const askAgainMs = 5_000;
+const recheckMs = 5_000;
 
 export interface FollowedFolders {
   /** Holds the folders' keys and the parent shapes that the user can read. */
@@ -51,7 +51,7 @@ class FolderWatch implements FollowedFolders {
   readonly #shapes: readonly string[];
   readonly #started: StartedCache<KeyValue>;
   #hidden: readonly string[] = [];
-  #cancelAsking: (() => void) | undefined;
+  #cancelRecheck: (() => void) | undefined;
 
   constructor(
     client: Client,
@@ -68,7 +68,7 @@ class FolderWatch implements FollowedFolders {
     this.#started = startCache(client, this.#ranges, options, {
       ...options,
       shape: (kv) => kv,
-      avoidRefusal: () => this.#askForRights(),
+      avoidRefusal: () => this.#checkPermissions(),
     });
     this.cache.subscribe(() => this.#onChange());
   }
@@ -95,16 +95,16 @@ class FolderWatch implements FollowedFolders {
    */
   #onChange(): void {
     if (this.cache.isStale) {
-      this.#cancelAsking?.();
-      this.#cancelAsking = undefined;
+      this.#cancelRecheck?.();
+      this.#cancelRecheck = undefined;
       return;
     }
     for (const key of this.#shapes) if (!this.#hidden.includes(key)) this.formerShapes.delete(key);
-    if (this.#folders.every(({ prefix }) => cureOfDoubt(prefix, this.#hidden) === undefined))
+    if (this.#folders.every(({ prefix }) => remedyOfDoubt(prefix, this.#hidden) === undefined))
       return;
-    this.#cancelAsking ??= this.#client.clock.after(askAgainMs, async () => {
-      this.#cancelAsking = undefined;
-      await this.#askForRights();
+    this.#cancelRecheck ??= this.#client.clock.after(recheckMs, async () => {
+      this.#cancelRecheck = undefined;
+      await this.#checkPermissions();
       this.#onChange();
     });
   }
@@ -113,7 +113,7 @@ class FolderWatch implements FollowedFolders {
    * Updates the watch to cover the shapes that the user can now read. Resolves to true if retrying
    * the watch may succeed.
    */
-  async #askForRights(): Promise<boolean> {
+  async #checkPermissions(): Promise<boolean> {
     const before = this.#hidden;
     try {
       const denied = await deniedAmong(this.#client, [...this.#shapes, ...this.#folders]);

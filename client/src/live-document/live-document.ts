@@ -51,7 +51,7 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
   /** The folder and its defaults folder. */
   readonly #folders: readonly string[];
   /** The current document's problems, tracked so that each is warned about only once. */
-  #troubles: ReadonlySet<string> = new Set();
+  #problems: ReadonlySet<string> = new Set();
   /** Keys already warned about for holding numbers that JavaScript cannot represent exactly. */
   #inexact: ReadonlySet<string> = new Set();
   #content: Content<Value> | undefined;
@@ -194,7 +194,7 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     const { document, displaced } = layeredDocument(layers[0] as AgedLayer, layers[1]);
     for (const name of displaced) omitted.push(this.#folders[0] + name);
     const text = jsonText(document);
-    this.#warnOfTroubles(layers, displaced);
+    this.#warnOfProblems(layers, displaced);
     this.#warnOfInexact(
       mayBeRounded.test(text) ? inexactKeys(document, this.#folders, layers) : new Set(),
     );
@@ -237,7 +237,7 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     );
   }
 
-  #warnOfTroubles(layers: readonly AgedLayer[], displaced: readonly string[]): void {
+  #warnOfProblems(layers: readonly AgedLayer[], displaced: readonly string[]): void {
     const [prefix] = this.#folders;
     const troubles = new Map<string, string>();
     for (const [at, folder] of this.#folders.entries()) {
@@ -248,7 +248,7 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
       const why = 'it conflicts with another key or is nested too deeply';
       troubles.set('places', `omits ${prefix}${displaced[0]}: ${why}`);
     }
-    for (const [id, text] of troubles) if (!this.#troubles.has(id)) warn(`LiveDocument ${text}`);
-    this.#troubles = new Set(troubles.keys());
+    for (const [id, text] of troubles) if (!this.#problems.has(id)) warn(`LiveDocument ${text}`);
+    this.#problems = new Set(troubles.keys());
   }
 }

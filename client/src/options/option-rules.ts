@@ -24,7 +24,7 @@ function number(must: string, accepts: (value: number) => boolean): OptionRule {
   return { must, accepts: (value) => typeof value === 'number' && accepts(value) };
 }
 
-function wholeFrom(least: number, unit = ''): OptionRule {
+function integerFrom(least: number, unit = ''): OptionRule {
   const accepts = (value: number): boolean => Number.isSafeInteger(value) && value >= least;
   return number(`a whole number${unit}, ${least} or more`, accepts);
 }
@@ -65,9 +65,9 @@ export const rule = {
   ms: number('a positive number of milliseconds', (ms) => ms > 0),
   finiteMs: number('a positive, finite number of milliseconds', (ms) => ms > 0 && ms < Infinity),
   delayMs: number('a finite number of milliseconds, 0 or more', (ms) => ms >= 0 && ms < Infinity),
-  ttl: wholeFrom(1, ' of seconds'),
+  ttl: integerFrom(1, ' of seconds'),
   number,
-  wholeFrom,
+  wholeFrom: integerFrom,
   oneOf(...words: readonly string[]): OptionRule {
     const quoted = words.map((word) => `'${word}'`);
     const must = `${quoted.slice(0, -1).join(', ')} or ${quoted.at(-1)}`;
@@ -98,7 +98,7 @@ export function checkedOptions<Options extends object>(
   for (const name in rules) {
     const one = rules[name];
     if (one === true || one?.isRequired !== true) continue;
-    if (checked[name as keyof Options] === undefined) throw refusal(what, name, undefined, one);
+    if (checked[name as keyof Options] === undefined) throw optionError(what, name, undefined, one);
   }
   return checked;
 }
@@ -116,26 +116,26 @@ export function checkedValues<Options extends object>(
     if (value === undefined || typeof one !== 'object' || one.accepts(value)) continue;
     checked = {
       ...checked,
-      [name]: value === null ? undefined : converted(what, name, value, one),
+      [name]: value === null ? undefined : convertValue(what, name, value, one),
     };
   }
   return checked;
 }
 
-function converted(what: string, name: string, value: unknown, one: OptionRule): unknown {
+function convertValue(what: string, name: string, value: unknown, one: OptionRule): unknown {
   const result = one.convert?.(value);
-  if (result === undefined || !one.accepts(result)) throw refusal(what, name, value, one);
-  warnOnce(`${what} ${name}`, `${what}: ${name} is ${shown(value)}; it should be ${one.must}`);
+  if (result === undefined || !one.accepts(result)) throw optionError(what, name, value, one);
+  warnOnce(`${what} ${name}`, `${what}: ${name} is ${describeValue(value)}; it should be ${one.must}`);
   return result;
 }
 
-function refusal(what: string, name: string, value: unknown, { must }: OptionRule): Error {
-  return invalid(`${what}: ${name} is ${shown(value)}; it must be ${must}`);
+function optionError(what: string, name: string, value: unknown, { must }: OptionRule): Error {
+  return invalid(`${what}: ${name} is ${describeValue(value)}; it must be ${must}`);
 }
 
 const shownMax = 40;
 
-function shown(value: unknown): string {
+function describeValue(value: unknown): string {
   if (typeof value === 'string') {
     return JSON.stringify(value.length > shownMax ? `${value.slice(0, shownMax)}...` : value);
   }

@@ -28,7 +28,7 @@ export class Turn {
 
 /** Tracks the queue entries for which a client expects a turn notification. */
 export class Turns {
-  static readonly #ofClients = new WeakMap<Client, Turns>();
+  static readonly #byClient = new WeakMap<Client, Turns>();
   readonly #wire: Wire;
   /** By key. A notification may be handled before the response that announces it. */
   readonly #expected = new TransientMap<unknown, Turn>();
@@ -42,17 +42,17 @@ export class Turns {
     wire.onTurn = (notice) => {
       others?.(notice);
       if (notice === undefined) this.#askAllAgain();
-      else this.#notified(notice);
+      else this.#onNotice(notice);
     };
     // A 1.0 client has no such set and receives no turn notifications.
     wire.whenReplaced?.add(() => this.#askAllAgain());
   }
 
   static of(client: Client): Turns {
-    const known = Turns.#ofClients.get(client);
+    const known = Turns.#byClient.get(client);
     if (known !== undefined) return known;
     const made = new Turns(wireOf(client));
-    Turns.#ofClients.set(client, made);
+    Turns.#byClient.set(client, made);
     return made;
   }
 
@@ -107,7 +107,7 @@ export class Turns {
     );
   }
 
-  #notified({ key, revision }: Partial<TurnNotice>): void {
+  #onNotice({ key, revision }: Partial<TurnNotice>): void {
     const turn = this.#expected.get(key);
     if (turn === undefined) return;
     this.#expected.delete(key);
@@ -118,6 +118,6 @@ export class Turns {
 
   #askAllAgain(): void {
     this.#mayCount = true;
-    for (const key of [...this.#expected.keys()]) this.#notified({ key: key as string });
+    for (const key of [...this.#expected.keys()]) this.#onNotice({ key: key as string });
   }
 }

@@ -45,7 +45,7 @@ export async function ownProcess(): Promise<ListedProcess | undefined> {
 }
 
 async function livingProcess(name: string): Promise<ListedProcess | undefined> {
-  const stat = await readOfProcess(name, 'stat');
+  const stat = await readProcFile(name, 'stat');
   // Format: pid (name) state parent group session ... The name may contain parentheses and spaces.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   const at = (index: number): number => Number(fields[index]);
@@ -58,11 +58,11 @@ async function livingProcess(name: string): Promise<ListedProcess | undefined> {
 
 /** Returns whether a process was started with this `NAME=value` in its environment. */
 export async function hasVariable({ pid }: ListedProcess, variable: string): Promise<boolean> {
-  return (await readOfProcess(String(pid), 'environ')).split('\0').includes(variable);
+  return (await readProcFile(String(pid), 'environ')).split('\0').includes(variable);
 }
 
 /** Returns an empty string if the process has exited or is hidden from this user. */
-function readOfProcess(name: string, file: string): Promise<string> {
+function readProcFile(name: string, file: string): Promise<string> {
   return readFile(`/proc/${name}/${file}`, 'utf8').catch((error: NodeJS.ErrnoException) => {
     if (['ENOENT', 'ESRCH', 'EACCES', 'EPERM'].includes(error.code ?? '')) return '';
     throw error;

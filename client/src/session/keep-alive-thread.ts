@@ -5,7 +5,7 @@ import { type Clock, systemClock } from '../base/clock.ts';
 import { Client } from '../core/client.ts';
 import { LeaseRenewer } from './lease-renewer.ts';
 import {
-  type Access,
+  type ConnectionInfo,
   type Assignment,
   type FromThread,
   hrtimeMs,
@@ -18,7 +18,7 @@ const reconnectMsMax = 500;
 
 function serve({ lease, access: first, port, clockOffsetMs }: Assignment): void {
   const clock: Clock = { ...systemClock, now: () => hrtimeMs() - clockOffsetMs };
-  let latest: Access = first;
+  let latest: ConnectionInfo = first;
   const { endpoints, learnEndpoints, tls, auth } = first;
   const client = new Client({
     endpoints,

@@ -13,7 +13,7 @@ import {
   type HeldEntry,
   type HeldLease,
   type HoldMessage,
-  isEntryOfJob,
+  isJobEntry,
   type KeyRead,
   LeaseRenewer,
   type RenewerChannel,
@@ -37,7 +37,7 @@ interface HoldsOptions extends HeldLease {
 
 type Hold = Pick<HoldMessage, 'entry' | 'until'>;
 
-type LineState =
+type ChannelState =
   | { readonly kind: 'none' }
   | { readonly kind: 'opening'; readonly opened: Promise<void> }
   | { readonly kind: 'open'; readonly channel: RenewerChannel; readonly leave: () => void };
@@ -53,8 +53,8 @@ const simulatedThreads = new WeakMap<Client, () => Client>();
 /**
  * Lets a simulation run a client's lease renewers on a second client, whose clock keeps running.
  */
-export function simulateThread(client: Client, clientOfThread: () => Client): void {
-  simulatedThreads.set(client, clientOfThread);
+export function simulateThread(client: Client, threadClient: () => Client): void {
+  simulatedThreads.set(client, threadClient);
 }
 
 /**
@@ -68,10 +68,10 @@ export class LeaseHolds {
   /** Each claim's lease, by hold id. */
   readonly #claims = new Map<number, LeaseId>();
   readonly #followed = new Map<string, Set<(kv: KeyRead) => void>>();
-  #state: LineState = { kind: 'none' };
+  #state: ChannelState = { kind: 'none' };
   /** Undefined before the session has begun, and after it has ended. */
   #session: KeepAliveEvents | undefined;
-  #ofSession: LeaseHold | undefined;
+  #sessionHold: LeaseHold | undefined;
   #cancelBeat: () => void = () => {};
   #lastId = 0;
   #releasedAt = 0;
@@ -85,7 +85,7 @@ export class LeaseHolds {
   async holdForSession(): Promise<void> {
     if (platform.startRenewer === undefined)
       throw invalid("keepAlive: 'worker' requires Node; use 'loop' in this runtime");
-    this.#ofSession = await this.hold(undefined);
+    this.#sessionHold = await this.hold(undefined);
   }
 
   /** See {@link HoldMessage} for `entry`, and {@link LeaseHold.limit} for `limitMs`. */
@@ -94,7 +94,7 @@ export class LeaseHolds {
     if (this.#state.kind === 'none')
       this.#state = { kind: 'opening', opened: inBackground(() => this.#open()) };
     if (this.#state.kind === 'opening') await this.#state.opened;
-    this.#sayAlive();
+    this.#sendHeartbeat();
     // With `worker`, holds never time out, even if the program hangs.
     const endAfter = (ms: number): number =>
       this.#options.keepAlive === 'worker' ? Infinity : this.#client.clock.now() + ms;
@@ -116,7 +116,7 @@ export class LeaseHolds {
   /** Running tasks keep the lease of a lost session, but not that of a closed one. */
   end(how: 'lost' | 'closed'): void {
     this.#session = undefined;
-    this.#ofSession?.release();
+    this.#sessionHold?.release();
     if (how === 'closed' || this.#holds.size === 0) this.#close();
   }
 
@@ -129,8 +129,8 @@ export class LeaseHolds {
    * @returns an unsubscribe function, or undefined if no lease renewer tracks the key.
    */
   follow(key: string, onRead: (kv: KeyRead) => void): (() => void) | undefined {
-    const isRead = this.#isHeldWhole;
-    if (!isRead && !isEntryOfJob(key)) return undefined;
+    const isRead = this.#holdsAllKeys;
+    if (!isRead && !isJobEntry(key)) return undefined;
     const all = this.#followed.get(key) ?? new Set();
     this.#followed.set(key, all.add(onRead));
     if (isRead) this.#channel?.send({ kind: 'follow', key });
@@ -145,12 +145,12 @@ export class LeaseHolds {
     return this.#state.kind === 'open' ? this.#state.channel : undefined;
   }
 
-  get #isHeldWhole(): boolean {
+  get #holdsAllKeys(): boolean {
     for (const { entry } of this.#holds.values()) if (entry === undefined) return true;
     return false;
   }
 
-  #sayAlive(): void {
+  #sendHeartbeat(): void {
     if (this.#session !== undefined) this.#channel?.send({ kind: 'alive' });
   }
 
@@ -226,16 +226,16 @@ export class LeaseHolds {
     const leave = addSession(wireOf(this.#client).life, async () => this.#close());
     this.#state = { kind: 'open', channel, leave };
     for (const [id, hold] of holds) this.#set(id, hold);
-    this.#beatLater();
+    this.#scheduleHeartbeat();
   }
 
-  #beatLater(): void {
+  #scheduleHeartbeat(): void {
     const { clock } = this.#client;
     this.#cancelBeat = clock.after(Math.min(this.#options.ttlMs / beatsPerTtl, idleMsMax), () => {
       if (this.#holds.size === 0 && clock.now() - this.#releasedAt >= idleMsMax)
         return this.#close();
-      this.#sayAlive();
-      this.#beatLater();
+      this.#sendHeartbeat();
+      this.#scheduleHeartbeat();
     });
   }
 

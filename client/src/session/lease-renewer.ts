@@ -89,7 +89,7 @@ export class LeaseRenewer {
   readonly #followed = new Set<string>();
   #renewals: KeepAliveLoop | undefined;
   #heardAt: number;
-  #isLooking = false;
+  #isChecking = false;
 
   /** @param client must use the session's clock. */
   constructor(
@@ -122,7 +122,7 @@ export class LeaseRenewer {
     const giveUp = (): void => {
       this.#release(id);
       // If this fails, the entry is removed later, with the lease or with the idle entries.
-      if (entry !== undefined && isEntryOfJob(entry.key))
+      if (entry !== undefined && isJobEntry(entry.key))
         this.#deleteEntries((key) => idOf(key) === idOf(entry.key)).catch(() => {});
     };
     this.#holds.get(id)?.cancelLimit();
@@ -149,7 +149,7 @@ export class LeaseRenewer {
       renewed: (sent) => {
         lifetime.renewed(sent);
         this.#report({ kind: 'renewed', sent });
-        void this.#lookAfterKeys();
+        void this.#checkKeys();
       },
       gone: () => {
         this.#claimAll();
@@ -178,9 +178,9 @@ export class LeaseRenewer {
   }
 
   /** Takes over the work of watches and lease expiry while the session is unresponsive. */
-  async #lookAfterKeys(): Promise<void> {
-    if (this.#isLooking || this.#silentMs < this.#lease.ttlMs / renewalsPerTtl) return;
-    this.#isLooking = true;
+  async #checkKeys(): Promise<void> {
+    if (this.#isChecking || this.#silentMs < this.#lease.ttlMs / renewalsPerTtl) return;
+    this.#isChecking = true;
     try {
       for (const key of new Set([...this.#followed, ...this.#heldKeys])) {
         if (key !== undefined) await this.#read(key);
@@ -189,7 +189,7 @@ export class LeaseRenewer {
     } catch {
       // Retried after the next renewal.
     } finally {
-      this.#isLooking = false;
+      this.#isChecking = false;
     }
   }
 
@@ -207,7 +207,7 @@ export class LeaseRenewer {
   #isIdle(key: string): boolean {
     const held = this.#heldKeys.filter((one) => one !== undefined);
     // The session of a job may be merely blocked, and its task may use the other keys.
-    if (held.every(isEntryOfJob) && !isEntryOfJob(key)) return false;
+    if (held.every(isJobEntry) && !isJobEntry(key)) return false;
     return this.#isAbandoned && !held.some((one) => idOf(one) === idOf(key));
   }
 
@@ -225,7 +225,7 @@ export class LeaseRenewer {
   }
 }
 
-export function isEntryOfJob(key: string): boolean {
+export function isJobEntry(key: string): boolean {
   return kindInQueueKey(idOf(key)) === 'job';
 }
 

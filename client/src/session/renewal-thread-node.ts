@@ -25,7 +25,7 @@ import type {
 import { withoutPreloads } from './preloads-node.ts';
 
 /** The settings that a session's client connects with. */
-export interface Access {
+export interface ConnectionInfo {
   readonly endpoints: readonly string[];
   readonly learnEndpoints: boolean | undefined;
   readonly tls: ClientTls | undefined;
@@ -35,13 +35,13 @@ export interface Access {
 /** The message that creates a lease renewer. It ends when its port is closed. */
 export interface Assignment {
   readonly lease: HeldLease;
-  readonly access: Access;
+  readonly access: ConnectionInfo;
   readonly port: MessagePort;
   /** How far `hrtimeMs` is ahead of the monotonic clock of the session. */
   readonly clockOffsetMs: number;
 }
 
-export type ToThread = RenewerMessage | { readonly kind: 'access'; readonly access: Access };
+export type ToThread = RenewerMessage | { readonly kind: 'access'; readonly access: ConnectionInfo };
 /** The reply to `failing` is the current {@link ConnectionInfo}. */
 export type FromThread = Report | { readonly kind: 'failing' };
 
@@ -52,7 +52,7 @@ interface Thread {
 }
 
 /** The number is the message format's version: increment it for incompatible changes. */
-const ofProcess = shared<{ thread?: Thread | undefined }>('stand-in thread 2', () => ({}));
+const processState = shared<{ thread?: Thread | undefined }>('stand-in thread 2', () => ({}));
 
 /** A blocked event loop cannot answer `failing`, so the thread also gets new values in advance. */
 const accessMsMax = 60_000;
@@ -70,9 +70,9 @@ export async function startRenewer(
   lease: HeldLease,
   events: RenewerEvents,
 ): Promise<RenewerChannel> {
-  const access = await accessOf(wire);
-  ofProcess.thread ??= startThread();
-  const { thread } = ofProcess;
+  const access = await connectionInfoOf(wire);
+  processState.thread ??= startThread();
+  const { thread } = processState;
   const { port1: port, port2 } = new MessageChannel();
   let isOpen = false;
   const onEnd = (reason: unknown): void => {
@@ -86,7 +86,7 @@ export async function startRenewer(
   let accessAt = systemClock.now();
   const sendAccess = (): void => {
     accessAt = systemClock.now();
-    accessOf(wire)
+    connectionInfoOf(wire)
       .then((next) => port.postMessage({ kind: 'access', access: next } satisfies ToThread))
       .catch(() => {}); // The thread keeps the earlier values.
   };
@@ -113,13 +113,13 @@ export async function startRenewer(
   };
 }
 
-async function accessOf(wire: Wire): Promise<Access> {
+async function connectionInfoOf(wire: Wire): Promise<ConnectionInfo> {
   const [tls, auth] = await Promise.all([wire.tls(), wire.auth()]);
   return { endpoints: wire.endpoints, learnEndpoints: wire.options.learnEndpoints, tls, auth };
 }
 
 function forget(thread: Thread): void {
-  if (ofProcess.thread === thread) ofProcess.thread = undefined;
+  if (processState.thread === thread) processState.thread = undefined;
 }
 
 function startThread(): Thread {

@@ -1,5 +1,5 @@
 /** The part of a session that {@link SessionSupply} needs. */
-interface Supplied {
+interface SessionLike {
   remainingMs(): number;
   close(): Promise<void>;
 }
@@ -10,7 +10,7 @@ type State<Session> =
   | { readonly kind: 'opened'; readonly session: Session };
 
 /** Gives all callers the same session, and opens the next one when that session has ended. */
-export class SessionSupply<Session extends Supplied> {
+export class SessionSupply<Session extends SessionLike> {
   readonly #open: () => Promise<Session>;
   #state: State<Session> = { kind: 'empty' };
 

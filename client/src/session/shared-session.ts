@@ -5,7 +5,7 @@ import { SessionSupply } from './session-supply.ts';
 
 type Kind = 'locks' | 'jobs' | `locks of tasks within ${number} ms`;
 
-const ofClients = new WeakMap<Client, Map<string, SharedSession>>();
+const byClient = new WeakMap<Client, Map<string, SharedSession>>();
 
 /**
  * The session shared by all of a client's locks, or all of its jobs, that have the same lease
@@ -28,16 +28,16 @@ export class SharedSession extends SessionSupply<Session> {
   }
 
   static of(client: Client, kind: Kind, lease: LeaseOptions): SharedSession {
-    const all = ofClients.get(client) ?? new Map<string, SharedSession>();
+    const all = byClient.get(client) ?? new Map<string, SharedSession>();
     const id = JSON.stringify({ kind, ...lease, ttl: lease.ttl ?? ttlDefault });
     const shared = all.get(id) ?? new SharedSession(client, kind, lease);
-    ofClients.set(client, all.set(id, shared));
+    byClient.set(client, all.set(id, shared));
     return shared;
   }
 
   /** Returns the leases of the client's locks, except those that are lost. */
   static leasesOfLocks(client: Client): readonly LeaseId[] {
-    return [...(ofClients.get(client)?.values() ?? [])]
+    return [...(byClient.get(client)?.values() ?? [])]
       .filter((shared) => shared.#kind !== 'jobs' && shared.remainingMs() > 0)
       .flatMap(({ latest }) => latest?.leaseId ?? []);
   }

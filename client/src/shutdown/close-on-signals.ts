@@ -1,5 +1,5 @@
 import { platform } from '#platform';
-import { type Clock, within } from '../base/clock.ts';
+import { type Clock, waitAtMost } from '../base/clock.ts';
 import { namesOf } from '../connection/close-phases.ts';
 import type { Client } from '../core/client.ts';
 import { wireOf } from '../core/wire.ts';
@@ -87,7 +87,7 @@ async function stop(
   const endsAt = clock.now() + drainMs;
   const leftMs = (): number => Math.max(1, Math.round(endsAt - clock.now()));
   announceStop(client, drainMs);
-  const preparation = new Step(clock, 'before', before);
+  const preparation = new ShutdownHook(clock, 'before', before);
   await preparation.wait(drainMs / 2);
   // A framework hook may have closed the client, in which case `before` is waiting for the tasks
   // too.
@@ -99,19 +99,19 @@ async function stop(
   const restMs = (): number => (isDrained ? Math.max(leftMs(), afterMsMin) : afterMsMin);
   if (mayAwaitClose) await preparation.wait(restMs());
   const isPrepared = preparation.judge();
-  const cleanUp = new Step(clock, 'after', after);
+  const cleanUp = new ShutdownHook(clock, 'after', after);
   await cleanUp.wait(restMs());
   return cleanUp.judge() && isPrepared && isDrained;
 }
 
 /** A call of `before` or `after`. */
-class Step {
+class ShutdownHook {
   readonly #clock: Clock;
   readonly #name: string;
   readonly #running: Promise<void>;
   #outcome: 'running' | 'succeeded' | { readonly error: unknown } = 'running';
   #waitedMs = 0;
-  #verdict: boolean | undefined;
+  #succeeded: boolean | undefined;
 
   constructor(clock: Clock, name: string, callback: (() => unknown) | undefined) {
     this.#clock = clock;
@@ -130,20 +130,20 @@ class Step {
 
   wait(ms: number): Promise<void> {
     this.#waitedMs += ms;
-    return within(this.#clock, ms, this.#running);
+    return waitAtMost(this.#clock, ms, this.#running);
   }
 
   /** Returns whether the hook had succeeded when this was first called, and warns once if not. */
   judge(): boolean {
     const outcome = this.#outcome;
-    if (this.#verdict === undefined && outcome !== 'succeeded') {
+    if (this.#succeeded === undefined && outcome !== 'succeeded') {
       const problem =
         outcome === 'running'
           ? `did not finish within ${this.#waitedMs} ms`
           : `failed: ${outcome.error instanceof Error ? outcome.error.stack : String(outcome.error)}`;
       warn(`closeOnSignals(): the "${this.#name}" hook ${problem}`);
     }
-    this.#verdict ??= outcome === 'succeeded';
-    return this.#verdict;
+    this.#succeeded ??= outcome === 'succeeded';
+    return this.#succeeded;
   }
 }

@@ -78,12 +78,12 @@ async function stopAll(stops: Stop[], signal: Signal): Promise<void> {
     // Lets the callers of the last tasks continue, and Node print the warnings.
     await pause(systemClock, 0);
   }
-  if (isClean && !process.exitCode) endBy(signal);
+  if (isClean && !process.exitCode) exitWithSignal(signal);
   else process.exit(process.exitCode || 1);
 }
 
 /** Re-raises the signal, because systemd treats exit code 143 as a failure. */
-function endBy(signal: Signal): void {
+function exitWithSignal(signal: Signal): void {
   const code = 128 + constants.signals[signal];
   try {
     // Dying from a signal skips the exit listeners that libraries use to flush logs and kill child

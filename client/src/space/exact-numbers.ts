@@ -19,13 +19,13 @@ type ByNumber = Map<number, string | undefined>;
 /** An object or array of the document, and the same part of the decoded value. */
 interface Part {
   readonly marked: object;
-  readonly value: Holder;
+  readonly value: Container;
   readonly parent: Part | undefined;
   own?: Map<string, string> | undefined;
 }
 
 const originals = Symbol('original numbers');
-type Holder = Record<string, unknown> & { [originals]?: Originals };
+type Container = Record<string, unknown> & { [originals]?: Originals };
 
 /** Numbers with up to 15 digits are exact, unless the exponent is extreme. */
 export const mayBeRounded = /[\d.]{16}|e[+-]?\d{3}/i;
@@ -41,7 +41,7 @@ let hasMarked = false;
 
 /** Adds the original text of the rounded numbers in `text` to the value that was decoded from it. */
 export function keepNumbers<Value>(text: string, value: Value): Value {
-  if (!mayBeRounded.test(text) || !isHolder(value)) return value;
+  if (!mayBeRounded.test(text) || !isContainer(value)) return value;
   let isString = false;
   let hasRounded = false;
   const marked = text.replace(tokens, (token) => {
@@ -62,8 +62,8 @@ export function keepNumbers<Value>(text: string, value: Value): Value {
         const original = item.slice(mark.length);
         if (decoded !== Number(original)) continue;
         if (mayBeRounded.test(String(decoded))) add(all, decoded, original);
-        carry(part, all).set(key, original);
-      } else if (isHolder(item) && isHolder(decoded)) {
+        attachOriginals(part, all).set(key, original);
+      } else if (isContainer(item) && isContainer(decoded)) {
         parts.push({ marked: item, value: decoded, parent: part });
       }
     }
@@ -81,7 +81,7 @@ function copyWith<Value extends object>(value: Value, numbers: Originals): Value
 }
 
 /** Adds the symbol property to an object or array and all that contain it. */
-function carry(part: Part, all: ByNumber): Map<string, string> {
+function attachOriginals(part: Part, all: ByNumber): Map<string, string> {
   for (let at: Part | undefined = part; at !== undefined && !at.own; at = at.parent) {
     at.own = new Map();
     if (Object.isExtensible(at.value)) at.value[originals] = { own: at.own, all };
@@ -101,8 +101,8 @@ export function stringify(value: unknown): {
   if (!hasMarked) return { text: JSON.stringify(value), isMarked: false };
   const documents = new Set<ByNumber>();
   const all: ByNumber = new Map();
-  const text = JSON.stringify(value, function (this: Holder, key: string, item: unknown) {
-    const document = isHolder(item) ? item[originals]?.all : undefined;
+  const text = JSON.stringify(value, function (this: Container, key: string, item: unknown) {
+    const document = isContainer(item) ? item[originals]?.all : undefined;
     if (document !== undefined && !documents.has(document)) {
       documents.add(document);
       for (const [rounded, original] of document) add(all, rounded, original);
@@ -124,6 +124,6 @@ function add(all: ByNumber, rounded: number, original: string | undefined): void
   all.set(rounded, all.has(rounded) && all.get(rounded) !== original ? undefined : original);
 }
 
-function isHolder(value: unknown): value is Holder {
+function isContainer(value: unknown): value is Container {
   return typeof value === 'object' && value !== null;
 }

@@ -73,7 +73,7 @@ export type SpaceRange =
   | { readonly from: string; readonly to?: string | undefined };
 
 /** Returns true for the metadata key in which an import stores a folder's types. */
-export function isKeyOfTypes({ wireKey }: KeyValue): boolean {
+export function isShapeKey({ wireKey }: KeyValue): boolean {
   return typeof wireKey === 'string' && describedFolder(wireKey) !== undefined;
 }
 
@@ -133,9 +133,9 @@ export class SpaceKeys<Value> {
     { type, kv, prevKv, isInitial }: WatchEvent,
     onDecodeError: DecodeOptions['onDecodeError'],
   ): SpaceEvent<Value> | typeof skipped {
-    if (isKeyOfTypes(kv)) return skipped;
+    if (isShapeKey(kv)) return skipped;
     const { prefix } = this;
-    const entry = type === 'put' ? decoded(this.entry(kv), onDecodeError) : undefined;
+    const entry = type === 'put' ? tryDecode(this.entry(kv), onDecodeError) : undefined;
     if (type === 'put' && entry === undefined) return skipped;
     return {
       type,
@@ -146,7 +146,7 @@ export class SpaceKeys<Value> {
       revision: kv.modRevision,
       entry,
       before:
-        prevKv === undefined ? undefined : decoded(this.entry(prevKv), onDecodeError && (() => {})),
+        prevKv === undefined ? undefined : tryDecode(this.entry(prevKv), onDecodeError && (() => {})),
       isInitial,
     };
   }
@@ -155,7 +155,7 @@ export class SpaceKeys<Value> {
 /**
  * With `onDecodeError`, decodes the value of the entry. Returns undefined if that fails, after calling the function.
  */
-export function decoded<Shaped>(
+export function tryDecode<Shaped>(
   entry: Shaped,
   onDecodeError: DecodeOptions['onDecodeError'],
 ): Shaped | undefined {

@@ -17,7 +17,7 @@ import type { Codec } from './codec.ts';
 import {
   type DecodeOptions,
   type Entry,
-  isKeyOfTypes,
+  isShapeKey,
   type SpaceEvent,
   SpaceKeys,
   type SpaceRange,
@@ -55,7 +55,7 @@ export class Space<Value> implements CacheOrigin<Entry<Value>> {
 
   async get(key: string, options?: ReadOptions): Promise<Entry<Value> | undefined> {
     const kv = await this.client.get(this.#keys.key(key), options);
-    return kv === undefined || isKeyOfTypes(kv) ? undefined : this.#keys.entry(kv);
+    return kv === undefined || isShapeKey(kv) ? undefined : this.#keys.entry(kv);
   }
 
   /** Reads all or part of the space at a single revision, with no limit on the number of keys. */
@@ -72,7 +72,7 @@ export class Space<Value> implements CacheOrigin<Entry<Value>> {
       const scan = this.client.scan(selector, { ...options, limit, revision });
       let count = 0;
       for await (const kv of scan) {
-        if (++count <= seen || isKeyOfTypes(kv)) continue;
+        if (++count <= seen || isShapeKey(kv)) continue;
         yield this.#keys.entry(kv);
         if (--left === 0) return;
       }
@@ -147,9 +147,9 @@ export class Space<Value> implements CacheOrigin<Entry<Value>> {
     const range = bounded ? { from: from ?? '', to } : { prefix: prefix ?? '' };
     const selector = this.#keys.selector(range);
     const decode = options.keysOnly === true ? undefined : onDecodeError;
-    const isOfLock = lockFilter({ withoutLocks });
+    const isLockKey = lockFilter({ withoutLocks });
     return this.client.watchAs({ ranges: [selector], ...options }, (event) =>
-      isOfLock(event) ? skipped : this.#keys.event(event, decode),
+      isLockKey(event) ? skipped : this.#keys.event(event, decode),
     );
   }
 

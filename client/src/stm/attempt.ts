@@ -51,7 +51,7 @@ export class Attempt<Value> implements Transaction<Value> {
     this.#throwIfEnded();
     const key = this.#key(name);
     const write = this.#writes.get(key);
-    const kv = write === undefined ? await this.#reads.get(key) : written(key, write);
+    const kv = write === undefined ? await this.#reads.get(key) : readOwnWrite(key, write);
     return kv === undefined ? undefined : this.#space.shape(kv).value;
   }
 
@@ -63,7 +63,7 @@ export class Attempt<Value> implements Transaction<Value> {
     const kvs = new Map(read.map((kv) => [bytesFromArray(kv.keyBytes), kv]));
     for (const [key, write] of own) {
       const bytes = bytesFromArray(new TextEncoder().encode(key));
-      const kv = written(key, write);
+      const kv = readOwnWrite(key, write);
       if (kv === undefined) kvs.delete(bytes);
       else kvs.set(bytes, kv);
     }
@@ -125,7 +125,7 @@ export class Attempt<Value> implements Transaction<Value> {
 }
 
 /** Returns the result of a read after a write in the same run. */
-function written(key: string, { operation }: Write): KeyValue | undefined {
+function readOwnWrite(key: string, { operation }: Write): KeyValue | undefined {
   const { put } = operation.wire;
   if (put === undefined) return undefined;
   return new KeyValue({

@@ -22,7 +22,7 @@ const wholeNumbers: Codec<number> = {
   },
 };
 
-interface Seen {
+interface CounterState {
   readonly value: number;
   /** 0 for a missing key. */
   readonly modRevision: number;
@@ -38,7 +38,7 @@ interface Seen {
 export class Counter {
   readonly name: string;
   readonly #space: Space<number>;
-  #seen: Seen | undefined;
+  #seen: CounterState | undefined;
 
   /** @throws InvalidError if the name is empty or not a valid string. */
   constructor(client: Client, name: string) {
@@ -73,9 +73,9 @@ export class Counter {
     const timeout = startTimeout(clock, timeoutMs);
     try {
       let call: CallOptions = { ...options, timeoutMs };
-      let seen = this.#seen ?? (await this.#look(call));
+      let seen = this.#seen ?? (await this.#read(call));
       // The cached value may be old: read it again before refusing.
-      if (!Number.isSafeInteger(seen.value + amount)) seen = await this.#look(call);
+      if (!Number.isSafeInteger(seen.value + amount)) seen = await this.#read(call);
       for (;;) {
         const sum = this.#sum(seen.value, amount);
         const leftBefore = timeout.remainingMs();
@@ -90,7 +90,7 @@ export class Counter {
           return sum;
         }
         // Another client's call succeeded, so the counter makes progress: retry without a delay.
-        seen = seenIn(reply.results[0].entry);
+        seen = stateOf(reply.results[0].entry);
         const left = timeout.remainingMs();
         // Report now that nothing was added, instead of an unknown outcome after the deadline.
         if (left <= leftBefore - left) {
@@ -114,8 +114,8 @@ export class Counter {
     return (await this.#space.get(this.name, options))?.value ?? 0;
   }
 
-  async #look(call: CallOptions): Promise<Seen> {
-    return seenIn(await this.#space.get(this.name, call));
+  async #read(call: CallOptions): Promise<CounterState> {
+    return stateOf(await this.#space.get(this.name, call));
   }
 
   #sum(value: number, amount: number): number {
@@ -127,6 +127,6 @@ export class Counter {
   }
 }
 
-function seenIn(entry: Entry<number> | undefined): Seen {
+function stateOf(entry: Entry<number> | undefined): CounterState {
   return { value: entry?.value ?? 0, modRevision: entry?.modRevision ?? 0 };
 }

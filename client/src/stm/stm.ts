@@ -5,7 +5,7 @@ import { startTimeout, type Timeout } from '../base/timeout.ts';
 import type { CallOptions } from '../calls/call.ts';
 import type { Client } from '../core/client.ts';
 import { wireOf } from '../core/wire.ts';
-import { CompactedError, ConflictError, DeadlineError, invalid, quoted } from '../errors/errors.ts';
+import { CompactedError, ConflictError, DeadlineError, invalid, quoteKey } from '../errors/errors.ts';
 import { type KeyValue, wireSelector } from '../kv/key-value.ts';
 import { type Operation, op, type RangeOutcome } from '../kv/txn.ts';
 import { checkedOptions, type OptionRules, rule } from '../options/option-rules.ts';
@@ -71,13 +71,13 @@ export async function stm<Result>(
       'transactions cannot be nested: pass the outer transaction to the inner function',
     );
   }
-  return new Runs(
+  return new StmRunner(
     'client' in of ? of : new Space(of, '', text),
     checkedOptions('stm()', options, optionRules),
   ).run(change);
 }
 
-class Runs<Value> {
+class StmRunner<Value> {
   readonly #space: Space<Value>;
   readonly #clock: Clock;
   readonly #isolation: Isolation;
@@ -144,7 +144,7 @@ class Runs<Value> {
     let thrown: { readonly error: unknown } | undefined;
     let ended: { readonly result: Result } | undefined;
     try {
-      ended = { result: await this.#bounded((async () => change(attempt))()) };
+      ended = { result: await this.#withDeadline((async () => change(attempt))()) };
     } catch (error) {
       thrown = { error };
     }
@@ -184,7 +184,7 @@ class Runs<Value> {
       {
         compare: dependencies.map(({ condition }) => condition),
         success,
-        failure: asked.map((dependency) => look(dependency, attempt.revision)),
+        failure: asked.map((dependency) => lookupOf(dependency, attempt.revision)),
       },
       this.#call(),
     );
@@ -203,7 +203,7 @@ class Runs<Value> {
     const pause = new Promise<void>((resolve) => {
       cancel = this.#clock.after(ms, resolve);
     });
-    await this.#bounded(pause).finally(() => cancel());
+    await this.#withDeadline(pause).finally(() => cancel());
   }
 
   #timeoutError(): Error {
@@ -221,7 +221,7 @@ class Runs<Value> {
   }
 
   /** Settles with `work`, but rejects at the deadline and when the signal aborts. */
-  #bounded<Result>(work: Promise<Result>): Promise<Result> {
+  #withDeadline<Result>(work: Promise<Result>): Promise<Result> {
     const signal = this.#signal;
     return new Promise((resolve, reject) => {
       const settle = (): void => signal?.removeEventListener('abort', abort);
@@ -241,7 +241,7 @@ class Runs<Value> {
 }
 
 /** Returns the operation that reads what a condition depends on. */
-function look({ selector, modRevision }: Dependency, revision: number): Operation<RangeOutcome> {
+function lookupOf({ selector, modRevision }: Dependency, revision: number): Operation<RangeOutcome> {
   if (modRevision !== undefined) return op.range(selector, { keysOnly: true, limit: 1 });
   return op.range(selector, { keysOnly: true, limit: 1, minModRevision: revision + 1 });
 }
@@ -263,7 +263,7 @@ function conflict(
     if ((kv?.modRevision ?? 0) === modRevision) continue;
     if (kv === undefined) {
       const { key = '' } = wireSelector(selector);
-      return new ConflictError(`${quoted(key)} was deleted after it was read`, 0);
+      return new ConflictError(`${quoteKey(key)} was deleted after it was read`, 0);
     }
     return new ConflictError(`${writtenAt(kv)}, after it was read`, kv.modRevision);
   }
@@ -274,5 +274,5 @@ function conflict(
 }
 
 function writtenAt({ wireKey, modRevision }: KeyValue): string {
-  return `${quoted(wireKey)} was written at revision ${modRevision}`;
+  return `${quoteKey(wireKey)} was written at revision ${modRevision}`;
 }

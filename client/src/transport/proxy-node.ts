@@ -18,7 +18,7 @@ const directRoute: Route = { connect: undefined, failed: () => {} };
 const proxyTimeoutMs = 5_000;
 const loopback = /^(?:localhost|127\..*|::1)$/;
 /** Private network names and addresses, which an Internet proxy can rarely reach. */
-const local =
+const privateHosts =
   /^(?:[^.:]+|.*\.(?:svc|local|internal)|10\..*|192\.168\..*|172\.(?:1[6-9]|2\d|3[01])\..*|f[cd].*:.*)$/;
 /** The hosts (with ports) that are currently using their fallback route. */
 const rerouted = new Set<string>();
@@ -30,22 +30,22 @@ const rerouted = new Set<string>();
 export function routeTo(address: string): Route {
   const url = new URL(address.replace(/^ws/, 'http'));
   const name = url.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY';
-  const proxy = variable(name);
+  const proxy = proxyVariable(name);
   const host = hostOf(url);
-  const isExcepted = (entry: string) => covers(entry, host, portOf(url));
+  const isExcepted = (entry: string) => matchesNoProxy(entry, host, portOf(url));
   if (
     proxy === '' ||
     loopback.test(host) ||
-    variable('NO_PROXY')
+    proxyVariable('NO_PROXY')
       .split(/[\s,]+/)
       .some(isExcepted)
   ) {
     return directRoute;
   }
-  const isLocal = local.test(host);
+  const isLocal = privateHosts.test(host);
   const isDirect = isLocal !== rerouted.has(url.host);
   return {
-    connect: isDirect ? undefined : through(proxy, name, url),
+    connect: isDirect ? undefined : connectViaProxy(proxy, name, url),
     failed: () => {
       if (isDirect === isLocal) rerouted.add(url.host);
       else rerouted.delete(url.host);
@@ -53,7 +53,7 @@ export function routeTo(address: string): Route {
   };
 }
 
-function variable(name: string): string {
+function proxyVariable(name: string): string {
   return process.env[name.toLowerCase()] || process.env[name] || '';
 }
 
@@ -61,7 +61,7 @@ function variable(name: string): string {
  * Whether an entry of NO_PROXY covers a host: `*`, an address, a range such as `10.0.0.0/8`, or a domain. A port may follow,
  * after an IPv6 address in brackets.
  */
-function covers(entry: string, host: string, port: string): boolean {
+function matchesNoProxy(entry: string, host: string, port: string): boolean {
   if (entry === '*') return true;
   const [, bracketed, itsPort = port] = /^\[(.+)\](?::(\d+))?$/.exec(entry) ?? [];
   if (itsPort !== port) return false;
@@ -90,7 +90,7 @@ function withoutFinalDot(name: string): string {
 }
 
 /** Returns a function that connects through a proxy, with TLS inside the tunnel for an https URL. */
-function through(proxy: string, name: string, url: URL): Connect {
+function connectViaProxy(proxy: string, name: string, url: URL): Connect {
   return (options, done) => {
     const opened = (socket: Socket): void => {
       const tls = options as ConnectionOptions;

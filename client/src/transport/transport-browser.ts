@@ -1,6 +1,6 @@
 import { subprotocol } from '@lockstep/client/protocol';
 import { invalid } from '../errors/errors.ts';
-import { broken, closedWith, type Dial, type HttpGet, type TransportEnd } from './transport.ts';
+import { abnormalEnd, closedWith, type Dial, type HttpGet, type TransportEnd } from './transport.ts';
 
 export const dialBrowser: Dial = (url, handler, tls) => {
   if (tls !== undefined) {
@@ -19,7 +19,7 @@ export const dialBrowser: Dial = (url, handler, tls) => {
   socket.onmessage = (event) => {
     if (done) return;
     if (typeof event.data === 'string') handler.frame(event.data);
-    else finish(broken('received an unexpected binary frame'));
+    else finish(abnormalEnd('received an unexpected binary frame'));
   };
   socket.onclose = (event) => finish(closedWith(event.code, event.reason));
   return {
@@ -40,14 +40,14 @@ export const httpGet: HttpGet = async (url, { authorization, signal }) => {
   return {
     status,
     header: (name) => responseHeaders.get(name),
-    body: body === null ? none() : pieces(body.getReader()),
+    body: body === null ? none() : readChunks(body.getReader()),
   };
 };
 
 async function* none(): AsyncGenerator<Uint8Array, void, undefined> {}
 
 /** Not every browser supports async iteration over a stream. */
-async function* pieces(
+async function* readChunks(
   reader: ReadableStreamDefaultReader<Uint8Array>,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   try {

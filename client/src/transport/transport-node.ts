@@ -7,7 +7,7 @@ import { isObject } from '../base/is-object.ts';
 import type { ConnectionFault } from './connection-failures.ts';
 import { parseBinaryMessage, textFrames } from './frames-node.ts';
 import { routeTo } from './proxy-node.ts';
-import { broken, type ClientTls, closedWith, type Dial, type TransportEnd } from './transport.ts';
+import { abnormalEnd, type ClientTls, closedWith, type Dial, type TransportEnd } from './transport.ts';
 
 /**
  * Larger than any frame from a member: an event can have two values of 10 MiB, and JSON takes six bytes for a control character.
@@ -51,13 +51,13 @@ export const dialNode: Dial = (url, handler, tls) => {
     if (!isBinary) return handler.frame(data.toString());
     const parsed = parseBinaryMessage(data as Buffer);
     if (parsed !== undefined) return handler.frame(parsed.text, parsed.response);
-    finish(broken('received an unexpected binary frame'));
+    finish(abnormalEnd('received an unexpected binary frame'));
     socket.terminate();
   });
   socket.on('ping', alive).on('pong', alive);
   // Reported by the 'close' event, which always follows.
   socket.on('error', (error: Error & { code?: string }) => {
-    problem = broken(describeError(error), faults[error.code ?? '']);
+    problem = abnormalEnd(describeError(error), faults[error.code ?? '']);
   });
   socket.on('unexpected-response', async (_request, response) => {
     hasAnswered = true;
@@ -133,11 +133,11 @@ export function describeError(error: Error & { code?: string; errors?: readonly 
 const bytesMax = 4096;
 
 async function refusalOf(response: IncomingMessage, url: string): Promise<TransportEnd> {
-  const text = await startOf(response);
-  const sentence = sentenceOf(text);
+  const text = await readBodyStart(response);
+  const sentence = errorMessageOf(text);
   return sentence === undefined
-    ? broken(describeStatus(response, text, url))
-    : broken(`the member rejected the connection: ${sentence}`, 'refused');
+    ? abnormalEnd(describeStatus(response, text, url))
+    : abnormalEnd(`the member rejected the connection: ${sentence}`, 'refused');
 }
 
 /** Describes an HTTP status from a server that is not a member, with the likely fix. */
@@ -157,7 +157,7 @@ function describeStatus(
     : `${status}: if the members are served under this path, add a trailing slash`;
 }
 
-async function startOf(response: IncomingMessage): Promise<string> {
+async function readBodyStart(response: IncomingMessage): Promise<string> {
   const chunks: Buffer[] = [];
   let length = 0;
   try {
@@ -173,7 +173,7 @@ async function startOf(response: IncomingMessage): Promise<string> {
 }
 
 /** Returns the message of a member's error response [W-40]. */
-function sentenceOf(text: string): string | undefined {
+function errorMessageOf(text: string): string | undefined {
   try {
     const answer: unknown = JSON.parse(text);
     const error = isObject(answer) ? answer.error : undefined;

@@ -31,7 +31,7 @@ export function closedWith(code: number, reason: string): TransportEnd {
   return { reason: `the connection was closed (${said})`, inOrder: code === goingAway };
 }
 
-export function broken(reason: string, fault?: ConnectionFault): TransportEnd {
+export function abnormalEnd(reason: string, fault?: ConnectionFault): TransportEnd {
   return { reason, inOrder: false, fault };
 }
 

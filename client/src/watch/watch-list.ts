@@ -61,7 +61,7 @@ export async function readList(
   if (!noDelete) {
     for (const key of subscription.known ?? []) {
       if (found.hasKey(key)) continue;
-      const events = [deleted(key, revision)];
+      const events = [deleteEvent(key, revision)];
       queue.push({ type: 'events', revision, events, isListed: true }, eventBytes);
       await waitForSpace(subscription, signal);
     }
@@ -71,7 +71,7 @@ export async function readList(
   return revision;
 }
 
-function deleted(key: WireBytes, revision: number): WatchEvent {
+function deleteEvent(key: WireBytes, revision: number): WatchEvent {
   const kv = { key, value: '', createRevision: 0, modRevision: revision, version: 0 };
   return new WatchEvent({ type: 'delete', kv });
 }

@@ -2,7 +2,7 @@ import type { KeySelector, WatchCreateParams, WatchEndReason } from '@lockstep/c
 import { watchChannel } from '#platform';
 import type { StoreHistory } from '../connection/store-identity.ts';
 import { invalid, type LockstepError } from '../errors/errors.ts';
-import { given } from '../kv/params.ts';
+import { pickSet } from '../kv/params.ts';
 import { BatchQueue } from './batch-queue.ts';
 import type { KnownKeys } from './known-keys.ts';
 import { parseResumeToken, type WatchEvent, type WatchItem, type WatchOptions } from './watch.ts';
@@ -164,7 +164,7 @@ export function createParams(ranges: readonly KeySelector[], options: WatchOptio
     fragment: true,
     // Without progress notifications, an idle watch would have to resume at an old revision, which may be compacted.
     progressNotify: true,
-    ...given(options, ['prevKv', 'noPut', 'noDelete', 'keysOnly']),
+    ...pickSet(options, ['prevKv', 'noPut', 'noDelete', 'keysOnly']),
   };
 }
 

@@ -146,7 +146,7 @@ export class Watcher {
     for (const subscription of this.#all) {
       this.#stop(subscription);
       enterState(subscription, 'stopped');
-      this.#replaced(subscription);
+      this.#onReplaced(subscription);
       this.#start(subscription);
     }
   }
@@ -159,14 +159,14 @@ export class Watcher {
       events ??= params.events.map((event) => new WatchEvent(event));
       if (params.fragment === true || subscription.partial !== undefined) {
         this.#fragment(subscription, params, events, bytes);
-      } else this.#received(subscription, params.revision, events, bytes);
+      } else this.#onReceived(subscription, params.revision, events, bytes);
     }
   }
 
   progress({ watchIds, revision }: WatchProgressParams, bytes: number): void {
     for (const watchId of watchIds) {
       const subscription = this.#byId.get(watchId);
-      if (subscription === undefined || !this.#progressed(subscription, revision)) continue;
+      if (subscription === undefined || !this.#onProgress(subscription, revision)) continue;
       if (subscription.options.progressNotify === true)
         this.#push(subscription, { type: 'progress', revision }, bytes);
     }
@@ -181,7 +181,7 @@ export class Watcher {
     subscription.partial = undefined;
     subscription.nextRevision = Math.max(subscription.nextRevision, resumeRevision);
     if (reason === 'compacted') {
-      this.#compacted(subscription, new WatchCompactedError(compactRevision, resumeRevision));
+      this.#onCompacted(subscription, new WatchCompactedError(compactRevision, resumeRevision));
       return;
     }
     this.#retryLater(subscription);
@@ -226,10 +226,10 @@ export class Watcher {
     partial.bytes += bytes;
     if (fragment === true) return;
     subscription.partial = undefined;
-    this.#received(subscription, revision, partial.events, partial.bytes);
+    this.#onReceived(subscription, revision, partial.events, partial.bytes);
   }
 
-  #received(
+  #onReceived(
     subscription: Subscription,
     revision: number,
     events: readonly WatchEvent[],
@@ -242,7 +242,7 @@ export class Watcher {
   }
 
   /** Returns false if the watch has already passed the revision. */
-  #progressed(subscription: Subscription, revision: number): boolean {
+  #onProgress(subscription: Subscription, revision: number): boolean {
     if (subscription.partial !== undefined || revision < subscription.nextRevision - 1)
       return false;
     subscription.nextRevision = revision + 1;
@@ -274,7 +274,7 @@ export class Watcher {
       throw new UnavailableError('the watch is not connected to a member; try again');
     }
     const { revision } = result.header;
-    if (this.#progressed(subscription, revision))
+    if (this.#onProgress(subscription, revision))
       this.#push(subscription, { type: 'progress', revision }, markBytes);
     return revision;
   }
@@ -292,13 +292,13 @@ export class Watcher {
     }
     subscription.history ??= history;
     if (relation === 'same') this.#store.noteRevision(subscription.nextRevision - 1);
-    else if (relation === 'replaced') this.#replaced(subscription);
+    else if (relation === 'replaced') this.#onReplaced(subscription);
     if (subscription.list !== undefined) this.#list(subscription);
     else this.#create(subscription);
   }
 
   /** Prepares to read the keys again, because the revisions of the watch belong to an earlier history. */
-  #replaced(subscription: Subscription): void {
+  #onReplaced(subscription: Subscription): void {
     const { known, options, nextRevision, list } = subscription;
     if (options.startRevision) {
       return this.#fail(subscription, new WatchCompactedError(0, 1, 'the store was replaced'));
@@ -337,7 +337,7 @@ export class Watcher {
         subscription.started.resolve(result.startRevision);
         this.#sync(subscription, result.startRevision, result.header.revision);
       },
-      (error: unknown) => this.#refused(subscription, watchId, error),
+      (error: unknown) => this.#onRefused(subscription, watchId, error),
     );
   }
 
@@ -377,15 +377,15 @@ export class Watcher {
     subscription.listing = giveUp;
     readList(subscription, this.#requests, () => this.#store.seenRevision, signal).then(
       (revision) => {
-        if (subscription.listing === giveUp) this.#listed(subscription, revision);
+        if (subscription.listing === giveUp) this.#onListed(subscription, revision);
       },
       (error: unknown) => {
-        if (subscription.listing === giveUp) this.#listFailed(subscription, error);
+        if (subscription.listing === giveUp) this.#onListFailed(subscription, error);
       },
     );
   }
 
-  #listed(subscription: Subscription, revision: number): void {
+  #onListed(subscription: Subscription, revision: number): void {
     subscription.listing = undefined;
     subscription.nextRevision = revision + 1;
     enterState(subscription, 'stopped');
@@ -404,7 +404,7 @@ export class Watcher {
     this.#start(subscription);
   }
 
-  #listFailed(subscription: Subscription, error: unknown): void {
+  #onListFailed(subscription: Subscription, error: unknown): void {
     subscription.listing = undefined;
     enterState(subscription, 'stopped');
     // The next listing skips the keys in `known`, which were delivered already.
@@ -413,21 +413,21 @@ export class Watcher {
     else this.#observeOrFail(subscription, error);
   }
 
-  #compacted(subscription: Subscription, error: WatchCompactedError): void {
+  #onCompacted(subscription: Subscription, error: WatchCompactedError): void {
     if (subscription.options.onCompaction !== 'relist') return this.#fail(subscription, error);
     subscription.list = 'difference';
     if (watchChannel.hasSubscribers) watchChannel.publish({ change: 'relist', error });
     this.#start(subscription);
   }
 
-  #refused(subscription: Subscription, watchId: number, error: unknown): void {
+  #onRefused(subscription: Subscription, watchId: number, error: unknown): void {
     if (this.#byId.get(watchId) !== subscription) return;
     this.#byId.delete(watchId);
     enterState(subscription, 'stopped');
     if (error instanceof CompactedError) {
       const { compactRevision } = error;
       // The compacted revision itself can still be watched.
-      this.#compacted(subscription, new WatchCompactedError(compactRevision, compactRevision));
+      this.#onCompacted(subscription, new WatchCompactedError(compactRevision, compactRevision));
     } else if (
       error instanceof BusyError &&
       this.#byId.size >= requestLimits.watchesPerConnectionMax

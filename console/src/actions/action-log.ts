@@ -1,13 +1,13 @@
 import { type Client, KeyHistory, type KeyValue } from '@lockstep/client';
 import { reservedStart } from '@lockstep/client/internal';
-import type { Written } from '../page/parts.ts';
+import type { WriteInfo } from '../page/parts.ts';
 
 /** Each action overwrites this key. Its history is the log, with the time and the author that the member has recorded. */
 export const actionKey = `${reservedStart}console/last-action`;
 
 const actionsShown = 8;
 
-export interface LoggedAction extends Written {
+export interface LoggedAction extends WriteInfo {
   readonly deed: string;
   readonly reason: string;
 }

@@ -2,9 +2,9 @@ import { type ByteString, bytesFromText, emptyBytes } from '@lockstep/client/pro
 import { html, nothing, type TemplateResult } from 'lit-html';
 import type { Console } from '../console.ts';
 import type { Dialog } from '../page/dialog.ts';
-import { clusterTag, fault, readOnlyText, typedIn } from '../page/parts.ts';
+import { clusterTag, fault, readOnlyText, inputValueOf } from '../page/parts.ts';
 import { failureText, nameText } from '../page/wording.ts';
-import { type Action, isSameQuestion } from './action.ts';
+import { type Action, isSameConfirmation } from './action.ts';
 import { actionKey } from './action-log.ts';
 
 /** Returns a button for each action, which opens its confirmation dialog. */
@@ -16,12 +16,12 @@ export function actionButtons(
   return actions.map((action) => {
     const mayWrite = console.currentUser.mayWrite(bytesFromText(action.key) ?? emptyBytes);
     return html`<button class=${kind} ?disabled=${!mayWrite} title=${mayWrite ? nameText(action.title) : readOnlyText}
-      @click=${() => console.showDialog(new Question(console, action))}>${action.label}…</button>`;
+      @click=${() => console.showDialog(new ConfirmDialog(console, action))}>${action.label}…</button>`;
   });
 }
 
 /** Explains an action, runs it and logs it. The action continues if the dialog is closed. */
-class Question implements Dialog {
+class ConfirmDialog implements Dialog {
   readonly size = 'small';
   readonly #console: Console;
   #action: Action;
@@ -43,7 +43,7 @@ class Question implements Dialog {
       if (this.#progress === undefined) this.#console.attempt(() => this.#run());
     };
     const type = (event: Event) => {
-      this.#reason = typedIn(event);
+      this.#reason = inputValueOf(event);
     };
     return html`
       <form @submit=${submit}>
@@ -118,8 +118,8 @@ class Question implements Dialog {
     const { current, title } = asked;
     if (current === undefined) return;
     const now = (await current(this.#console.client)).find((one) => one.title === title);
-    if (now !== undefined && isSameQuestion(asked, now)) return;
-    const isReworded = now !== undefined && !isSameQuestion({ ...asked, basis: now.basis }, now);
+    if (now !== undefined && isSameConfirmation(asked, now)) return;
+    const isReworded = now !== undefined && !isSameConfirmation({ ...asked, basis: now.basis }, now);
     if (isReworded) this.#action = now;
     const advice = isReworded
       ? 'Review the updated details and try again'

@@ -36,14 +36,14 @@ export interface ActionContext {
 }
 
 /** Returns actions that are compared with the result of `current` before they run. */
-export function rechecked(
+export function withRecheck(
   actions: readonly Action[],
   current: NonNullable<Action['current']>,
 ): Action[] {
   return actions.map((action) => ({ ...action, current }));
 }
 
-export function isSameQuestion(one: Action, other: Action): boolean {
+export function isSameConfirmation(one: Action, other: Action): boolean {
   const [first, second] = [one, other].map(({ title, effects, risk, basis }) =>
     JSON.stringify([title, effects, risk, basis]),
   );

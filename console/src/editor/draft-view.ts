@@ -2,12 +2,12 @@ import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
 import type { Console } from '../console.ts';
 import { focus } from '../page/drawing.ts';
-import { fault, written } from '../page/parts.ts';
+import { fault, writeInfo } from '../page/parts.ts';
 import { countOf } from '../page/wording.ts';
 import { formLabels } from '../values/value-form.ts';
 import { differenceBox, formChoice } from '../values/value-view.ts';
 import { type Draft, type OpenKey, valueIn } from './open-key.ts';
-import { schemaBoxes, verdictLine } from './schema-view.ts';
+import { schemaBoxes, validationLine } from './schema-view.ts';
 import { valueField } from './value-field.ts';
 
 const conflictLinesMax = 200;
@@ -30,7 +30,7 @@ export function draftForm(console: Console, open: OpenKey, draft: Draft): Templa
     focus('key-title');
   };
   const { text, form } = draft;
-  const verdict = console.schemaCheck.verdictOn({ key: open.key, text, form });
+  const validation = console.schemaCheck.verdictOn({ key: open.key, text, form });
   const label = `New value, as ${formLabels[form]}`;
   return html`
     <form class="value" @submit=${save} @keydown=${submitOnCtrlEnter}>
@@ -48,9 +48,9 @@ export function draftForm(console: Console, open: OpenKey, draft: Draft): Templa
         <span class="quiet hint"><kbd>Ctrl</kbd> <kbd>Enter</kbd> to save</span>
       </div>
       ${fault('draft-fault', open.refusal)}
-      ${verdictLine(open.refusal === undefined ? verdict : undefined)}
+      ${validationLine(open.refusal === undefined ? validation : undefined)}
     </form>
-    ${schemaBoxes(verdict)}`;
+    ${schemaBoxes(validation)}`;
 }
 
 /** A program treats the string "False" as true, and the number 1.10 as 1.1. */
@@ -88,7 +88,7 @@ function conflict({ now }: Console, open: OpenKey, { base }: Draft): TemplateRes
     >${collisions === 0 ? 'Merge both changes' : 'Merge the rest'}</button>`;
   return html`
     <div class="notice" id="conflict">
-      <p><strong>This key was changed while you were editing,</strong> ${written(kv, now)}</p>
+      <p><strong>This key was changed while you were editing,</strong> ${writeInfo(kv, now)}</p>
       <div class="theirs" tabindex="0" role="group" aria-label="The other change">${guard([base, kv], difference)}</div>
       ${taken === 0 ? nothing : collisions === 0 ? html`<p>That change does not affect the lines you edited.</p>` : collisionNote(collisions, merged?.lost ?? [])}
       <div class="actions">

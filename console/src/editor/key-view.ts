@@ -6,12 +6,12 @@ import { guard } from 'lit-html/directives/guard.js';
 import { keyed } from 'lit-html/directives/keyed.js';
 import type { Console } from '../console.ts';
 import { historySection } from '../history/history-view.ts';
-import { verbOf } from '../history/key-change.ts';
+import { changeKindOf } from '../history/key-change.ts';
 import { lockWarning } from '../locks/lock-warning.ts';
 import { type Address, folderOf, fragmentOf, keyAddress, viewAddress } from '../page/address.ts';
 import { focus } from '../page/drawing.ts';
 import { icon } from '../page/icons.ts';
-import { fault, readOnlyTag, tool, writingTool, written } from '../page/parts.ts';
+import { fault, readOnlyTag, toolButton, writeButton, writeInfo } from '../page/parts.ts';
 import { bytesText, countText, keyText } from '../page/wording.ts';
 import { startRestore, startTransfer } from '../transfer/start-view.ts';
 import { maskedValue } from '../values/secrets.ts';
@@ -36,7 +36,7 @@ export function keyPanel(console: Console, open: OpenKey): TemplateResult {
     <section class="panel side detail" aria-label="Key">
       ${title(console, open)}
       ${open.fault === undefined ? nothing : html`<p class="fault">${open.fault}</p>`}
-      ${draft === undefined ? html`${standing(console, open)}${fault('key-fault', open.refusal)}` : nothing}
+      ${draft === undefined ? html`${keyControls(console, open)}${fault('key-fault', open.refusal)}` : nothing}
       ${draft !== undefined ? draftForm(console, open, draft) : shown && value(console, open, shown)}
       ${historySection(console, open)}
       ${kv && details(kv)}
@@ -49,7 +49,7 @@ export function closeButton(console: Console): TemplateResult {
     console.closeKey();
     if (console.open === undefined) focus('key-rows');
   };
-  return tool('close', 'Close', close, 'bare');
+  return toolButton('close', 'Close', close, 'bare');
 }
 
 function title(console: Console, { key, history }: OpenKey): TemplateResult {
@@ -61,16 +61,16 @@ function title(console: Console, { key, history }: OpenKey): TemplateResult {
         ${folder === '' ? nothing : html`<a class="parent" href=${fragmentOf(console.keys.keyAddress(key))}>${keyText(folder)}</a>`}
         <h2 id="key-title" tabindex="-1" aria-label=${keyText(key)}>${keyText((key.slice(folder.length) || key) as ByteString)}</h2>
       </div>
-      ${tool('link', 'Copy link', () => copyLink(console, keyAddress(key)), 'plain')}
+      ${toolButton('link', 'Copy link', () => copyLink(console, keyAddress(key)), 'plain')}
       ${closeButton(console)}
     </div>
-    <p id="last-change" class="change">${latest && html`<span class="verb">${verbOf(latest)}</span> ${written(latest.kv, console.now)}`}</p>`;
+    <p id="last-change" class="change">${latest && html`<span class="verb">${changeKindOf(latest)}</span> ${writeInfo(latest.kv, console.now)}`}</p>`;
 }
 
 /** Shows what the user can do with the key in its present state. */
-function standing(console: Console, open: OpenKey): TemplateResult {
+function keyControls(console: Console, open: OpenKey): TemplateResult {
   const { state, shown, shownVersion } = open;
-  if (open.isAskingToDelete) return deleteQuestion(open);
+  if (open.isAskingToDelete) return deleteConfirmation(open);
   if (state === 'reading') return html`<div class="actions"></div>`;
   const edit = () => {
     open.edit();
@@ -92,7 +92,7 @@ function standing(console: Console, open: OpenKey): TemplateResult {
       ${
         shownVersion === undefined
           ? html`<p><strong>This key does not exist.</strong> Its last value is shown below.</p>`
-          : html`<p><strong>An earlier version,</strong> written ${written(shown, console.now)}</p>`
+          : html`<p><strong>An earlier version,</strong> written ${writeInfo(shown, console.now)}</p>`
       }
       <div class="actions">
         ${
@@ -116,19 +116,19 @@ function actions(console: Console, open: OpenKey, edit: () => void): TemplateRes
   const moves =
     from !== undefined && open.kv?.lease === noLease
       ? html`
-        ${writingTool(console.currentUser.mayWriteSome(emptyBytes), 'copy', 'Duplicate', () => startTransfer(console, { kind: 'copy', from, exact: true }))}
-        ${writingTool(mayWrite, 'rename', 'Rename', () => startTransfer(console, { kind: 'rename', from, exact: true }))}`
+        ${writeButton(console.currentUser.mayWriteSome(emptyBytes), 'copy', 'Duplicate', () => startTransfer(console, { kind: 'copy', from, exact: true }))}
+        ${writeButton(mayWrite, 'rename', 'Rename', () => startTransfer(console, { kind: 'rename', from, exact: true }))}`
       : nothing;
   return html`
     <div class="actions">
       <button id="edit" class="primary" ?disabled=${!mayWrite} @click=${edit}>${icon('edit')}Edit</button>
       ${moves}
-      ${writingTool(mayWrite, 'delete', 'Delete', ask, 'danger')}
+      ${writeButton(mayWrite, 'delete', 'Delete', ask, 'danger')}
       ${mayWrite ? nothing : readOnlyTag()}
     </div>`;
 }
 
-function deleteQuestion(open: OpenKey): TemplateResult {
+function deleteConfirmation(open: OpenKey): TemplateResult {
   const answer = (act: () => unknown) => () => {
     act();
     focus('key-title');
@@ -167,7 +167,7 @@ function value(console: Console, open: OpenKey, shown: KeyValue): TemplateResult
     if (!masked || masked.secrets.length === 0) return valueBox(valueIn(shown), form);
     return html`
       ${valueBox(masked.value, bestForm(masked.value))}
-      <div class="actions">${tool('eye', 'Show the secret', reveal)}</div>`;
+      <div class="actions">${toolButton('eye', 'Show the secret', reveal)}</div>`;
   };
   const comparison = () => html`
     <h3>What a restore would change</h3>

@@ -2,11 +2,11 @@ import { bytesFromText, emptyBytes } from '@lockstep/client/protocol';
 import { html, type TemplateResult } from 'lit-html';
 import type { Console } from '../console.ts';
 import { focus } from '../page/drawing.ts';
-import { fault, typedIn } from '../page/parts.ts';
+import { fault, inputValueOf } from '../page/parts.ts';
 import { formChoice } from '../values/value-view.ts';
 import { submitOnCtrlEnter } from './draft-view.ts';
 import type { NewKey } from './new-key.ts';
-import { schemaBoxes, verdictLine } from './schema-view.ts';
+import { schemaBoxes, validationLine } from './schema-view.ts';
 import { valueField } from './value-field.ts';
 
 export function newKeyPanel(console: Console, made: NewKey): TemplateResult {
@@ -24,7 +24,7 @@ export function newKeyPanel(console: Console, made: NewKey): TemplateResult {
   };
   const { text, form } = made;
   const key = bytesFromText(made.key) ?? emptyBytes;
-  const verdict = console.schemaCheck.verdictOn({ key, text, form });
+  const validation = console.schemaCheck.verdictOn({ key, text, form });
   const refusal = made.valueFault ?? made.fault;
   return html`
     <section class="panel side detail" aria-label="New key">
@@ -33,7 +33,7 @@ export function newKeyPanel(console: Console, made: NewKey): TemplateResult {
         <p class="field">
           <label for="new-key">Key</label>
           <input id="new-key" class="mono" type="text" autocomplete="off" autocapitalize="off" spellcheck="false"
-            aria-describedby="new-key-fault" .value=${made.key} @input=${(event: Event) => made.type({ key: typedIn(event) })}>
+            aria-describedby="new-key-fault" .value=${made.key} @input=${(event: Event) => made.type({ key: inputValueOf(event) })}>
         </p>
         ${fault('new-key-fault', made.keyFault)}
         <div class="bar">
@@ -47,8 +47,8 @@ export function newKeyPanel(console: Console, made: NewKey): TemplateResult {
           <span class="quiet hint">An existing key will not be overwritten.</span>
         </div>
         ${fault('new-value-fault', refusal)}
-        ${verdictLine(refusal === undefined ? verdict : undefined)}
+        ${validationLine(refusal === undefined ? validation : undefined)}
       </form>
-      ${schemaBoxes(verdict)}
+      ${schemaBoxes(validation)}
     </section>`;
 }

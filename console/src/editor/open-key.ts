@@ -3,7 +3,7 @@ import { follow } from '@lockstep/client/internal';
 import { arrayFromBytes, type ByteString, emptyBytes, noLease } from '@lockstep/client/protocol';
 import { KeyVersions } from '../history/key-versions.ts';
 import { bytesOf, failureText } from '../page/wording.ts';
-import { asInField } from '../values/line-breaks.ts';
+import { normalizeLineBreaks } from '../values/line-breaks.ts';
 import { type Merged, merge } from '../values/merge.ts';
 import { bestForm, parse, show, type ValueForm } from '../values/value-form.ts';
 import type { KeyWriter, Write } from './key-writer.ts';
@@ -191,7 +191,7 @@ export class OpenKey {
       return undefined;
     const [base, theirs] = [draft.base, this.#kv].map((kv) => kv && show(valueIn(kv), draft.form));
     if (!base || !theirs || 'fault' in base || 'fault' in theirs) return undefined;
-    return merge(asInField(base.text), draft.text, asInField(theirs.text));
+    return merge(normalizeLineBreaks(base.text), draft.text, normalizeLineBreaks(theirs.text));
   }
 
   /** Merges the current version's changes into the draft. The user still has to save it. */
@@ -230,8 +230,8 @@ export class OpenKey {
   #setDraft(model: ByteString, form: ValueForm, base: KeyValue | undefined): void {
     const [shown, old] = [show(model, form), base && show(valueIn(base), form)];
     if ('text' in shown) {
-      const unchanged = old !== undefined && 'text' in old ? asInField(old.text) : undefined;
-      this.#draft = { text: asInField(shown.text), form, base, model, unchanged };
+      const unchanged = old !== undefined && 'text' in old ? normalizeLineBreaks(old.text) : undefined;
+      this.#draft = { text: normalizeLineBreaks(shown.text), form, base, model, unchanged };
     }
     this.#refuse('fault' in shown ? shown.fault : undefined);
   }

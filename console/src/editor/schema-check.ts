@@ -11,9 +11,9 @@ import { folderOf, pathTo } from '../page/address.ts';
 import { bytesOf } from '../page/wording.ts';
 import { parse, type ValueForm } from '../values/value-form.ts';
 
-const typingMs = 150;
+const debounceMs = 150;
 /** How long a folder's schemas and other keys are cached. */
-const freshMs = 3_000;
+const cacheMs = 3_000;
 
 /** A schema, and the keys that it describes. */
 export interface SchemaScope {
@@ -22,14 +22,14 @@ export interface SchemaScope {
   readonly values: ReadonlyMap<ByteString, ByteString>;
 }
 
-export interface SchemaQuestion {
+export interface SchemaRequest {
   readonly id: number;
   readonly scopes: readonly SchemaScope[];
   readonly key: ByteString;
   readonly value: ByteString;
 }
 
-export interface SchemaAnswer {
+export interface SchemaResponse {
   readonly id: number;
   readonly problems: readonly string[];
 }
@@ -40,7 +40,7 @@ export interface Input {
   readonly form: ValueForm;
 }
 
-export interface Verdict {
+export interface Validation {
   readonly key: ByteString;
   /** The schemas above the key that the user may read, the innermost last. */
   readonly scopes: readonly SchemaScope[];
@@ -57,7 +57,7 @@ export class SchemaCheck {
   #input: Input | undefined;
   #id = 0;
   #timer: ReturnType<typeof setTimeout> | undefined;
-  #verdict: Verdict | undefined;
+  #validation: Validation | undefined;
   #read: { folder: ByteString; at: number; scopes: Promise<SchemaScope[]> } | undefined;
   #worker: Worker | undefined;
 
@@ -70,16 +70,16 @@ export class SchemaCheck {
    * Returns the latest result for a key in this folder, and starts a check if the input has
    * changed.
    */
-  verdictOn(input: Input): Verdict | undefined {
+  verdictOn(input: Input): Validation | undefined {
     const { key, text, form } = this.#input ?? {};
     if (input.key !== key || input.text !== text || input.form !== form) {
       this.#input = input;
       const id = ++this.#id;
       clearTimeout(this.#timer);
-      this.#timer = setTimeout(() => this.#check(input, id), typingMs);
+      this.#timer = setTimeout(() => this.#check(input, id), debounceMs);
     }
-    const verdict = this.#verdict;
-    return verdict && folderOf(verdict.key) === folderOf(input.key) ? verdict : undefined;
+    const validation = this.#validation;
+    return validation && folderOf(validation.key) === folderOf(input.key) ? validation : undefined;
   }
 
   /** Must be called when editing ends, because the schemas may change before the next edit. */
@@ -87,29 +87,29 @@ export class SchemaCheck {
     clearTimeout(this.#timer);
     this.#id++;
     this.#worker?.terminate();
-    this.#input = this.#verdict = this.#read = this.#worker = undefined;
+    this.#input = this.#validation = this.#read = this.#worker = undefined;
   }
 
   async #check({ key, text, form }: Input, id: number): Promise<void> {
     const scopes = await this.#scopesOf(folderOf(key));
     if (id !== this.#id) return;
     const typed = parse(text, form, undefined);
-    const show = (result: Pick<Verdict, 'fault' | 'problems'>): void => {
-      this.#verdict = { key, scopes, ...result };
+    const show = (result: Pick<Validation, 'fault' | 'problems'>): void => {
+      this.#validation = { key, scopes, ...result };
       this.#changed();
     };
     if ('fault' in typed) return show(text === '' ? {} : typed);
     if (scopes.length === 0 || key.endsWith('/')) return show({});
-    if (this.#verdict === undefined) show({});
+    if (this.#validation === undefined) show({});
     this.#worker ??= newWorker();
-    this.#worker.onmessage = ({ data }: MessageEvent<SchemaAnswer>) => {
+    this.#worker.onmessage = ({ data }: MessageEvent<SchemaResponse>) => {
       if (data.id === this.#id) show({ problems: data.problems });
     };
-    this.#worker.postMessage({ id, scopes, key, value: typed.bytes } satisfies SchemaQuestion);
+    this.#worker.postMessage({ id, scopes, key, value: typed.bytes } satisfies SchemaRequest);
   }
 
   #scopesOf(folder: ByteString): Promise<SchemaScope[]> {
-    if (this.#read?.folder !== folder || performance.now() > this.#read.at + freshMs) {
+    if (this.#read?.folder !== folder || performance.now() > this.#read.at + cacheMs) {
       const all = pathTo(folder).map((one) => scopeOf(this.#client, one).catch(() => undefined));
       const scopes = Promise.all(all).then((found) => found.filter((one) => one !== undefined));
       this.#read = { folder, at: performance.now(), scopes };

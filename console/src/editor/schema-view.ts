@@ -4,13 +4,13 @@ import { guard } from 'lit-html/directives/guard.js';
 import { icon } from '../page/icons.ts';
 import { failureText, keyText } from '../page/wording.ts';
 import { valueBox } from '../values/value-view.ts';
-import type { SchemaScope, Verdict } from './schema-check.ts';
+import type { SchemaScope, Validation } from './schema-check.ts';
 
 const problemsShown = 5;
 
 /** Says whether the typed value would be accepted. */
-export function verdictLine(verdict: Verdict | undefined): TemplateResult {
-  const { fault, problems } = verdict ?? {};
+export function validationLine(validation: Validation | undefined): TemplateResult {
+  const { fault, problems } = validation ?? {};
   const faults = fault === undefined ? (problems?.map((one) => failureText(one)) ?? []) : [fault];
   return html`
     <div id="verdict" role="status">
@@ -20,20 +20,20 @@ export function verdictLine(verdict: Verdict | undefined): TemplateResult {
 }
 
 /** Shows what the schemas say about a key. */
-export function schemaBoxes(verdict: Verdict | undefined): unknown {
-  return verdict?.scopes.map((scope) => {
+export function schemaBoxes(validation: Validation | undefined): unknown {
+  return validation?.scopes.map((scope) => {
     const content = () => {
-      const part = partOf(scope, verdict.key);
+      const part = subschemaOf(scope, validation.key);
       return html`
         <h3>Schema <span class="quiet">for ${keyText(scope.folder)}${part === undefined ? '' : ' (this key only)'}</span></h3>
         ${valueBox(part ?? scope.schema, 'json', 'Schema')}`;
     };
-    return html`<div class="value schema">${guard([scope.schema, verdict.key], content)}</div>`;
+    return html`<div class="value schema">${guard([scope.schema, validation.key], content)}</div>`;
   });
 }
 
 /** Returns undefined if the schema does not name the key in its `properties`, or refers to other parts. */
-function partOf({ folder, schema }: SchemaScope, key: ByteString): ByteString | undefined {
+function subschemaOf({ folder, schema }: SchemaScope, key: ByteString): ByteString | undefined {
   try {
     let part = JSON.parse(textFromBytes(schema) ?? '');
     for (const name of textFromBytes(key.slice(folder.length) as ByteString)?.split('/') ?? []) {

@@ -5,12 +5,12 @@
 import { messageOf } from '@lockstep/client/internal';
 import { arrayFromBytes, type ByteString, textFromBytes } from '@lockstep/client/protocol';
 import { Schema } from '@lockstep/editing/schema';
-import type { SchemaAnswer, SchemaQuestion, SchemaScope } from './schema-check.ts';
+import type { SchemaResponse, SchemaRequest, SchemaScope } from './schema-check.ts';
 
 const compiled = new Map<ByteString, Schema>();
 
 /** Returns the problems of the key, and those that its new value causes elsewhere. */
-function problemsIn(scope: SchemaScope, { key, value }: SchemaQuestion): string[] {
+function problemsIn(scope: SchemaScope, { key, value }: SchemaRequest): string[] {
   const prefix = textFromBytes(scope.folder) ?? '';
   const schema = compiled.get(scope.schema) ?? new Schema(arrayFromBytes(scope.schema), prefix);
   compiled.set(scope.schema, schema);
@@ -21,12 +21,12 @@ function problemsIn(scope: SchemaScope, { key, value }: SchemaQuestion): string[
     .map(({ sentence }) => sentence);
 }
 
-addEventListener('message', ({ data: question }: MessageEvent<SchemaQuestion>) => {
+addEventListener('message', ({ data: question }: MessageEvent<SchemaRequest>) => {
   let problems: string[];
   try {
     problems = question.scopes.flatMap((scope) => problemsIn(scope, question));
   } catch (error) {
     problems = [messageOf(error)];
   }
-  postMessage({ id: question.id, problems } satisfies SchemaAnswer);
+  postMessage({ id: question.id, problems } satisfies SchemaResponse);
 });

@@ -1,7 +1,7 @@
 import type { ByteString } from '@lockstep/client/protocol';
-import type { Written } from '../page/parts.ts';
+import type { WriteInfo } from '../page/parts.ts';
 
-export interface LoggedEvent extends Written {
+export interface LoggedEvent extends WriteInfo {
   readonly verb: 'created' | 'changed' | 'deleted';
   readonly key: ByteString;
   /** Parts of the values; whole values would use too much memory. */

@@ -4,7 +4,7 @@ import { repeat } from 'lit-html/directives/repeat.js';
 import type { Console } from '../console.ts';
 import { fragmentOf, keyAddress } from '../page/address.ts';
 import { icon } from '../page/icons.ts';
-import { checkbox, withEnd, written } from '../page/parts.ts';
+import { checkbox, truncateStart, writeInfo } from '../page/parts.ts';
 import { countOf, keyText } from '../page/wording.ts';
 import { startUndo } from '../transfer/start-view.ts';
 import { idOf, type LoggedEvent } from './event-log.ts';
@@ -48,13 +48,13 @@ function row(console: Console, event: LoggedEvent, at: number): TemplateResult {
   const value = (text: string) => (text === '' ? 'empty' : text);
   return html`
     <li class=${verb}>
-      <a class="name" href=${fragmentOf(target)} data-row tabindex=${at === 0 ? 0 : -1} title=${keyText(key)}>${withEnd(name)}</a>
+      <a class="name" href=${fragmentOf(target)} data-row tabindex=${at === 0 ? 0 : -1} title=${keyText(key)}>${truncateStart(name)}</a>
       <span class="values">
         ${before === undefined ? nothing : html`<del class="cut">${value(before)}</del>`}
         ${before === undefined || after === undefined ? nothing : html`<span class="quiet" aria-hidden="true">→</span>`}
         ${after === undefined ? nothing : html`<ins class="cut">${value(after)}</ins>`}
       </span>
-      <span class="change"><span class="verb">${verb}</span> ${written(event, now)}</span>
+      <span class="change"><span class="verb">${verb}</span> ${writeInfo(event, now)}</span>
       ${canUndo ? html`<button class="plain undo" aria-label="Undo this change to ${name}" @click=${() => startUndo(console, event)}>${icon('undo')}Undo…</button>` : nothing}
     </li>`;
 }

@@ -5,18 +5,18 @@ import type { Console } from '../console.ts';
 import type { OpenKey } from '../editor/open-key.ts';
 import { focus } from '../page/drawing.ts';
 import { icon } from '../page/icons.ts';
-import { written } from '../page/parts.ts';
+import { writeInfo } from '../page/parts.ts';
 import { bytesOf } from '../page/wording.ts';
 import { startRestore } from '../transfer/start-view.ts';
 import { differenceBox } from '../values/value-view.ts';
-import { type KeyChange, verbOf } from './key-change.ts';
+import { type KeyChange, changeKindOf } from './key-change.ts';
 
 /** Shows each version of a key with its time, its author and what it has changed. */
 export function historySection(console: Console, open: OpenKey): TemplateResult | typeof nothing {
   const { changes, state, fault } = open.history;
   const oldest = changes.at(-1);
   if (oldest === undefined && fault === undefined) return nothing;
-  const isCut = state === 'complete' && oldest !== undefined && verbOf(oldest) !== 'created';
+  const isCut = state === 'complete' && oldest !== undefined && changeKindOf(oldest) !== 'created';
   return html`
     <section class="history" aria-label="History">
       <h3>History</h3>
@@ -61,9 +61,9 @@ function version(console: Console, open: OpenKey, change: KeyChange): TemplateRe
       { hiddenKey },
     );
   return html`
-    <li class="${verbOf(change)} ${isCurrent ? 'current' : ''}">
+    <li class="${changeKindOf(change)} ${isCurrent ? 'current' : ''}">
       <div class="bar">
-        <p class="change"><span class="verb">${verbOf(change)}</span> ${written(kv, now)}</p>
+        <p class="change"><span class="verb">${changeKindOf(change)}</span> ${writeInfo(kv, now)}</p>
         <div class="actions">${isCurrent ? html`<span class="tag good">current</span>` : hasActions ? actions : nothing}</div>
       </div>
       ${guard([change, hiddenKey], difference)}

@@ -7,6 +7,6 @@ export interface KeyChange {
   readonly prevKv: KeyValue | undefined;
 }
 
-export function verbOf({ type, kv }: KeyChange): 'created' | 'changed' | 'deleted' {
+export function changeKindOf({ type, kv }: KeyChange): 'created' | 'changed' | 'deleted' {
   return type === 'delete' ? 'deleted' : kv.version === 1 ? 'created' : 'changed';
 }

@@ -8,7 +8,7 @@ import { bytesOf, failureText } from '../page/wording.ts';
 import { changedParts } from '../values/difference.ts';
 import { maskedValue } from '../values/secrets.ts';
 import { EventLog, type LoggedEvent } from './event-log.ts';
-import { type KeyChange, verbOf } from './key-change.ts';
+import { type KeyChange, changeKindOf } from './key-change.ts';
 
 const loggedMax = 100;
 /**
@@ -16,13 +16,13 @@ const loggedMax = 100;
  * `shownMin` changes to show.
  */
 const limits = [30, 100, 300, 600];
-const enough = 30;
+const shownMin = 30;
 /** No further request is made after so many characters of values. */
 const charactersMax = 1_000_000;
 /** An etcd has to send all of its history. */
 const readMsMax = 10_000;
 
-interface Place {
+interface ReadCursor {
   readonly selector: Selector;
   readonly before?: WatchEvent | undefined;
 }
@@ -38,7 +38,7 @@ export class RecentChanges {
   #isWatched = false;
   #isRead = false;
   /** Where to continue in each range that has older changes. */
-  #older: Place[] = [];
+  #older: ReadCursor[] = [];
   #fault: string | undefined;
   #stop = new AbortController();
 
@@ -89,7 +89,7 @@ export class RecentChanges {
   }
 
   add(change: KeyChange): void {
-    if (this.#shows(change)) this.#log.add(logged(change));
+    if (this.#shows(change)) this.#log.add(toLoggedEvent(change));
   }
 
   close(): void {
@@ -101,7 +101,7 @@ export class RecentChanges {
     return this.#withInternal || !isInternal(type === 'put' ? kv : prevKv);
   }
 
-  async #fill(places: readonly Place[]): Promise<void> {
+  async #fill(places: readonly ReadCursor[]): Promise<void> {
     const { signal } = this.#stop;
     this.#older = [];
     this.#fault = undefined;
@@ -122,7 +122,7 @@ export class RecentChanges {
   }
 
   /** Returns where to continue, if there are older changes. */
-  async #fillFrom({ selector, before }: Place, signal: AbortSignal): Promise<Place | undefined> {
+  async #fillFrom({ selector, before }: ReadCursor, signal: AbortSignal): Promise<ReadCursor | undefined> {
     let [shown, characters] = [0, 0];
     for (const limit of limits) {
       const { events, more } = await this.#history.changes(selector, { limit, before, signal });
@@ -130,20 +130,20 @@ export class RecentChanges {
       const wanted = events.filter((event) => this.#shows(event)).slice(0, loggedMax);
       const isCut = wanted.length === loggedMax;
       if (before !== undefined) this.#log.grow(wanted.length);
-      this.#log.fill(wanted.map(logged));
+      this.#log.fill(wanted.map(toLoggedEvent));
       this.#changed();
       before = (isCut ? wanted : events).at(-1);
       shown += wanted.length;
       for (const { kv, prevKv = kv } of events) characters += lengthOf(kv) + lengthOf(prevKv);
       if (!more && !isCut) return undefined;
       // A store without timestamps keeps no history of its own, and would resend all its revisions.
-      if (shown >= enough || characters > charactersMax || !before?.kv.writtenAt) break;
+      if (shown >= shownMin || characters > charactersMax || !before?.kv.writtenAt) break;
     }
     return { selector, before };
   }
 }
 
-function logged(change: KeyChange): LoggedEvent {
+function toLoggedEvent(change: KeyChange): LoggedEvent {
   const { type, kv, prevKv } = change;
   const { writtenAt, author, modRevision } = kv;
   const key = bytesOf(kv.wireKey);
@@ -151,7 +151,7 @@ function logged(change: KeyChange): LoggedEvent {
   const [before, after] = changedParts(...values);
   const [old, recent] = values.map((value) => withoutSecrets(value, key));
   return {
-    verb: verbOf(change),
+    verb: changeKindOf(change),
     key,
     before,
     after,

@@ -1,7 +1,7 @@
 /** What `lockstep jobs run`, `pause`, `resume` and `remove` do, and when a job needs them. */
 import type { JobStatus } from '@lockstep/election';
 import type { JobProblem } from '@lockstep/election/internal';
-import { type Action, rechecked } from '../actions/action.ts';
+import { type Action, withRecheck } from '../actions/action.ts';
 import type { ShownLock } from '../locks/lock-board.ts';
 import { clientText, recipes } from '../locks/lock-state.ts';
 import type { Concern } from '../overview/concern.ts';
@@ -14,7 +14,7 @@ export function jobActions(job: JobStatus): Action[] {
     ...(job.schedule?.kind === 'command' ? [] : [job.pause ? resume(job) : pause(job)]),
     ...(isUnused ? [remove(job)] : []),
   ];
-  return rechecked(actions, async (client) =>
+  return withRecheck(actions, async (client) =>
     jobActions((await (await recipes.load()).jobsNamed(client, job.name))[0]),
   );
 }

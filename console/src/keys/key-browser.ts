@@ -5,7 +5,7 @@ import type { KeyIndex } from './key-index.ts';
 import { contentOf, idOf, isFolder, type Listing, type Row, Search } from './listing.ts';
 
 /** How long rows stay in place after the pointer moves. */
-const holdMs = 1_500;
+const freezeMs = 1_500;
 
 /** The state of the tree of folders and of the table of keys. */
 export class KeyBrowser {
@@ -24,8 +24,8 @@ export class KeyBrowser {
   #listed: { readonly index: KeyIndex; readonly version: number } | undefined;
 
   /** The rows in their frozen order, and the listing that supplies their content. */
-  #held: { readonly shown: Listing; readonly source: Listing } | undefined;
-  #holding: ReturnType<typeof setTimeout> | undefined;
+  #frozen: { readonly shown: Listing; readonly source: Listing } | undefined;
+  #freezeTimer: ReturnType<typeof setTimeout> | undefined;
   readonly #changed: () => void;
 
   constructor(feed: KeyFeed, changed: () => void) {
@@ -73,13 +73,13 @@ export class KeyBrowser {
   /** The rows of the table. */
   get listing(): Listing {
     const source = this.#current;
-    if (this.#held === undefined) return source;
-    if (this.#held.source !== source) {
+    if (this.#frozen === undefined) return source;
+    if (this.#frozen.source !== source) {
       const recent = new Map(source.rows.map((row) => [idOf(row), row]));
-      const rows = this.#held.shown.rows.map((row) => recent.get(idOf(row)) ?? row);
-      this.#held = { shown: { ...source, rows }, source };
+      const rows = this.#frozen.shown.rows.map((row) => recent.get(idOf(row)) ?? row);
+      this.#frozen = { shown: { ...source, rows }, source };
     }
-    return this.#held.shown;
+    return this.#frozen.shown;
   }
 
   get #current(): Listing {
@@ -92,13 +92,13 @@ export class KeyBrowser {
    */
   hold(): void {
     if (!this.feed.isLive) return;
-    this.#held ??= { shown: this.#current, source: this.#current };
-    clearTimeout(this.#holding);
-    this.#holding = setTimeout(() => this.release(), holdMs);
+    this.#frozen ??= { shown: this.#current, source: this.#current };
+    clearTimeout(this.#freezeTimer);
+    this.#freezeTimer = setTimeout(() => this.release(), freezeMs);
   }
 
   release(): void {
-    this.#held = undefined;
+    this.#frozen = undefined;
     this.#changed();
   }
 
@@ -110,7 +110,7 @@ export class KeyBrowser {
     const { folder, search, internal, prefix } = address;
     const before = this.#address;
     this.#address = address;
-    this.#held = undefined;
+    this.#frozen = undefined;
     if (search !== before.search) {
       this.#search = new Search(search);
       this.#listings.delete(undefined);

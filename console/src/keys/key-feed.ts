@@ -17,10 +17,10 @@ const pageLimits: IndexLimits = { keys: 50_000, characters: 16_000_000 };
 /** Maximum number of requests that look for folders after the last listed key. */
 const hopsMax = 100;
 /** If a value doesn't fit in the index, its row needs only the first bytes. */
-const startBytes = 512;
-const startsMax = 1_000;
+const previewBytes = 512;
+const previewsMax = 1_000;
 /** How often the page renders while keys are loading. Each render iterates over all of them. */
-const drawingMs = 400;
+const renderEveryMs = 400;
 const retryMs = 1_000;
 
 export interface KeyFeedOptions {
@@ -44,7 +44,7 @@ export class KeyFeed {
   #state: 'reading' | 'live' | 'denied' = 'reading';
   #fault: string | undefined;
   #stop = new AbortController();
-  readonly #starts = new Map<KeyValue, ByteString | undefined>();
+  readonly #previews = new Map<KeyValue, ByteString | undefined>();
 
   constructor(options: KeyFeedOptions) {
     this.#options = options;
@@ -94,18 +94,18 @@ export class KeyFeed {
    * Returns the start of a value that doesn't fit in the index, or undefined while it is loading.
    */
   startOf({ key, kv }: Entry): ByteString | undefined {
-    if (this.#starts.has(kv)) return this.#starts.get(kv);
-    if (this.#starts.size === startsMax) this.#starts.clear();
-    this.#starts.set(kv, undefined);
+    if (this.#previews.has(kv)) return this.#previews.get(kv);
+    if (this.#previews.size === previewsMax) this.#previews.clear();
+    this.#previews.set(kv, undefined);
     this.#options.client.get(arrayFromBytes(key)).then(
       (found) => {
-        this.#starts.set(
+        this.#previews.set(
           kv,
-          found && (bytesOf(found.wireValue).slice(0, startBytes) as ByteString),
+          found && (bytesOf(found.wireValue).slice(0, previewBytes) as ByteString),
         );
         this.#options.changed();
       },
-      () => this.#starts.delete(kv),
+      () => this.#previews.delete(kv),
     );
     return undefined;
   }
@@ -171,10 +171,10 @@ export class KeyFeed {
     return revision;
   }
 
-  async #readRange(index: KeyIndex, range: KeyRange, at: At): Promise<void> {
+  async #readRange(index: KeyIndex, range: KeyRange, at: ReadAt): Promise<void> {
     const { client, changed } = this.#options;
     let from = range.from;
-    let nextDrawing = 0;
+    let nextRenderAt = 0;
     for (const keysOnly of [false, true]) {
       const limit = index.room;
       if (limit === 0) break;
@@ -182,8 +182,8 @@ export class KeyFeed {
       for await (const chunk of scan.chunks()) {
         for (const kv of chunk) index.put(kv, !keysOnly);
         from = after(bytesOf(chunk.at(-1)?.wireKey ?? ''));
-        if (performance.now() >= nextDrawing) {
-          nextDrawing = performance.now() + drawingMs;
+        if (performance.now() >= nextRenderAt) {
+          nextRenderAt = performance.now() + renderEveryMs;
           changed();
         }
         if (!keysOnly && index.withoutValue > 0) break;
@@ -198,7 +198,7 @@ export class KeyFeed {
    * Counts the keys that don't fit in the index, skipping from folder to folder so that the user
    * can open each one.
    */
-  async #countRest(index: KeyIndex, { from, to }: KeyRange, at: At): Promise<void> {
+  async #countRest(index: KeyIndex, { from, to }: KeyRange, at: ReadAt): Promise<void> {
     const first = (start: ByteString) =>
       this.#options.client.range(selectorOf({ from: start, to }), {
         ...at,
@@ -226,7 +226,7 @@ export class KeyFeed {
   }
 }
 
-interface At {
+interface ReadAt {
   readonly revision: number;
   readonly signal: AbortSignal;
 }

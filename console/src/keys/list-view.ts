@@ -11,7 +11,7 @@ import type { Console } from '../console.ts';
 import { folderOf, fragmentOf, keyAddress, pathTo, viewAddress } from '../page/address.ts';
 import { focus, isNarrow } from '../page/drawing.ts';
 import { icon } from '../page/icons.ts';
-import { checkbox, readOnlyTag, tool, typedIn, writingTool } from '../page/parts.ts';
+import { checkbox, readOnlyTag, toolButton, inputValueOf, writeButton } from '../page/parts.ts';
 import { countOf, countText, keyText } from '../page/wording.ts';
 import { startExport, startTransfer } from '../transfer/start-view.ts';
 import { folderName } from './listing.ts';
@@ -30,9 +30,9 @@ export function listPanel(console: Console): TemplateResult {
     <section class="panel list" aria-label="Keys">
       <div class="toolbar">
         ${searchField(console)}
-        ${folder === undefined ? nothing : writingTool(mayWrite, 'import', 'Import', () => startTransfer(console, { kind: 'import', from: folder }))}
-        ${folder === undefined ? nothing : tool('export', 'Export', () => startExport(console, folder))}
-        ${writingTool(mayWrite, 'plus', 'New key', create, 'primary')}
+        ${folder === undefined ? nothing : writeButton(mayWrite, 'import', 'Import', () => startTransfer(console, { kind: 'import', from: folder }))}
+        ${folder === undefined ? nothing : toolButton('export', 'Export', () => startExport(console, folder))}
+        ${writeButton(mayWrite, 'plus', 'New key', create, 'primary')}
       </div>
       <div class="place">
         ${search.isEmpty ? html`${path(console)}${schemaTag(console)}${mayWrite ? nothing : readOnlyTag()}${folder === undefined ? nothing : folderMenu(console, folder, mayWrite)}` : html`<h2>Results in ${feed.scope === '' ? 'all folders' : keyText(feed.scope)}</h2>`}
@@ -46,7 +46,7 @@ export function listPanel(console: Console): TemplateResult {
 function searchField(console: Console): TemplateResult {
   const { keys } = console;
   const typed = (event: Event) => {
-    const search = typedIn(event);
+    const search = inputValueOf(event);
     console.go({ ...keys.address, search }, keys.address.search === '' ? 'push' : 'replace');
   };
   const onKey = (event: KeyboardEvent) => {
@@ -103,10 +103,10 @@ function folderMenu(console: Console, from: string, mayWrite: boolean): Template
     <details class="menu">
       <summary class="button">${icon('folder')}Folder${icon('forward')}</summary>
       <div role="group" aria-label="Folder" @click=${close}>
-        ${from === '' ? nothing : writingTool(console.currentUser.mayWriteSome(emptyBytes), 'copy', 'Copy folder…', start('copy'))}
-        ${from === '' ? nothing : writingTool(mayWrite, 'rename', 'Rename folder…', start('rename'))}
-        ${writingTool(mayWrite, 'undo', 'Restore to a point in time…', start('restore'))}
-        ${from === '' ? nothing : writingTool(mayWrite, 'delete', 'Delete folder…', start('delete'), 'danger')}
+        ${from === '' ? nothing : writeButton(console.currentUser.mayWriteSome(emptyBytes), 'copy', 'Copy folder…', start('copy'))}
+        ${from === '' ? nothing : writeButton(mayWrite, 'rename', 'Rename folder…', start('rename'))}
+        ${writeButton(mayWrite, 'undo', 'Restore to a point in time…', start('restore'))}
+        ${from === '' ? nothing : writeButton(mayWrite, 'delete', 'Delete folder…', start('delete'), 'danger')}
       </div>
     </details>`;
 }
@@ -119,7 +119,7 @@ function footer(console: Console): TemplateResult {
   return html`
     <div class="footer">
       <p id="key-count" role="status">${isReading ? 'Loading…' : countOf(listing.count, 'key')}</p>
-      ${gaps(console)}
+      ${omissionNotes(console)}
       <a class="button bare changes" href=${fragmentOf(viewAddress('events'))}>Recent changes</a>
       <span title="Keys used by locks, leases and reboots">
         ${listing.internal > 0 || address.internal ? checkbox(label, address.internal, showInternal) : nothing}
@@ -128,7 +128,7 @@ function footer(console: Console): TemplateResult {
 }
 
 /** Says what the list and the search leave out. */
-function gaps(console: Console): TemplateResult {
+function omissionNotes(console: Console): TemplateResult {
   const { address, search, feed } = console.keys;
   const { more, withoutValue } = feed.index;
   const typed = address.search.trim().replace(/\*$/, '');

@@ -7,17 +7,17 @@ import { folderOf, fragmentOf, parentOf } from '../page/address.ts';
 import { drawNow, focus, isNarrow } from '../page/drawing.ts';
 import { emptyPage } from '../page/first-steps.ts';
 import { icon } from '../page/icons.ts';
-import { readOnlyText, withEnd, written } from '../page/parts.ts';
+import { readOnlyText, truncateStart, writeInfo } from '../page/parts.ts';
 import { bytesOf, countOf, keyText, preview, textPreview, valuePreview } from '../page/wording.ts';
 import { maskedText, maskedValue } from '../values/secrets.ts';
-import { flagSwitch, hasSwitch, isDisguisedText, typeTag } from '../values/value-view.ts';
+import { flagSwitch, hasSwitch, isAmbiguousString, typeTag } from '../values/value-view.ts';
 import type { Entry } from './key-index.ts';
 import { folderName, isFolder, type Row, type Search } from './listing.ts';
 
 /** Number of rows to draw above and below the visible ones. */
-const margin = 3;
+const overscanRows = 3;
 /** Characters of a value to show before the word that a search has found. */
-const lead = 12;
+const contextChars = 12;
 
 /** In pixels. */
 function rowHeight(): number {
@@ -32,9 +32,9 @@ export function table(console: Console): TemplateResult {
   const seen = Math.ceil(innerHeight / height);
   const begin = Math.max(
     0,
-    Math.min(Math.floor(keys.scrollTop / height), rows.length - seen) - margin,
+    Math.min(Math.floor(keys.scrollTop / height), rows.length - seen) - overscanRows,
   );
-  const shown = rows.slice(begin, begin + seen + 2 * margin);
+  const shown = rows.slice(begin, begin + seen + 2 * overscanRows);
   const isDrawn = keys.active >= begin && keys.active < begin + shown.length;
   const scrolled = (event: Event) => {
     keys.scrollTop = (event.currentTarget as HTMLElement).scrollTop;
@@ -55,11 +55,11 @@ export function table(console: Console): TemplateResult {
           (row, at) => tableRow(console, row, begin + at),
         )}
       </div>
-      ${rows.length === 0 && keys.feed.isLive ? emptiness(console) : nothing}
+      ${rows.length === 0 && keys.feed.isLive ? emptyState(console) : nothing}
     </div>`;
 }
 
-function emptiness({ keys: { search, address, listing } }: Console): TemplateResult {
+function emptyState({ keys: { search, address, listing } }: Console): TemplateResult {
   const lines = (what: string, advice: string) =>
     html`<p><strong>${what}</strong></p><p>${advice}</p>`;
   const content = !search.isEmpty
@@ -94,11 +94,11 @@ function tableRow(console: Console, row: Row, at: number): TemplateResult {
       aria-selected=${!isFolder(row) && open?.key === row.key} @mousedown=${keepFocus} @click=${choose}>
       <span class="name" role="gridcell">
         ${icon(isFolder(row) ? 'folder' : 'key')}
-        <a href=${fragmentOf(keys.addressOf(row))} tabindex="-1" title=${keyText(row.key)}>${withEnd(nameOf(row, keys.search))}</a>
+        <a href=${fragmentOf(keys.addressOf(row))} tabindex="-1" title=${keyText(row.key)}>${truncateStart(nameOf(row, keys.search))}</a>
         ${mayWrite ? nothing : html`<span class="locked" role="img" aria-label="read-only" title=${readOnlyText}>${icon('lock')}</span>`}
       </span>
       <span class="content" role="gridcell">${isFolder(row) ? countOf(row.count, 'key') : valueCell(console, row)}</span>
-      <span class="change" role="gridcell">${kv && written(kv, now)}</span>
+      <span class="change" role="gridcell">${kv && writeInfo(kv, now)}</span>
     </div>`;
 }
 
@@ -148,12 +148,12 @@ function valueCell({ keys, writer, currentUser, types }: Console, entry: Entry):
     if (wireValue === '') return html`<span class="quiet">empty</span>`;
     if (typeof wireValue !== 'string') return bytesCell(bytesOf(wireValue));
     const value = showsSecrets ? wireValue : maskedText(wireValue, name).text;
-    const start = Math.max(0, search.positionIn(value) - lead);
+    const start = Math.max(0, search.positionIn(value) - contextChars);
     const text = start > 0 ? `…${textPreview(value.slice(start), 200)}` : valuePreview(value, 200);
     const parts = search
       .split(text)
       .map((part, at) => (at % 2 === 1 ? html`<mark>${part}</mark>` : part));
-    return html`<code class="cut">${parts}</code>${typeTag(isDisguisedText(kv, type) ? type : undefined)}`;
+    return html`<code class="cut">${parts}</code>${typeTag(isAmbiguousString(kv, type) ? type : undefined)}`;
   });
 }
 
@@ -202,7 +202,7 @@ function onKey(event: KeyboardEvent, console: Console): void {
 function activate({ keys }: Console, box: HTMLElement, at: number): void {
   keys.active = Math.max(0, Math.min(keys.listing.rows.length - 1, at));
   const top = keys.active * rowHeight();
-  const room = box.clientHeight - (box.firstElementChild?.clientHeight ?? 0) - rowHeight();
-  keys.scrollTop = Math.min(top, Math.max(keys.scrollTop, top - room));
+  const viewHeight = box.clientHeight - (box.firstElementChild?.clientHeight ?? 0) - rowHeight();
+  keys.scrollTop = Math.min(top, Math.max(keys.scrollTop, top - viewHeight));
   drawNow();
 }

@@ -76,7 +76,7 @@ export class LeaseBoard {
       const first = ids
         .toSorted((a, b) => placeOf(a) - placeOf(b))
         .filter((id, at) => at < leasesShown || id === chosen);
-      const found = await this.#named(await Promise.all(first.map((id) => this.#read(id))));
+      const found = await this.#withNames(await Promise.all(first.map((id) => this.#read(id))));
       this.#total = ids.length;
       this.#leases = found.sort((a, b) => placeOf(a.id) - placeOf(b.id) || byName(a, b));
       this.#fault = undefined;
@@ -87,7 +87,7 @@ export class LeaseBoard {
   }
 
   /** Names the leases of locks by their clients. Reads each lock at most once, and only for a new key. */
-  async #named(leases: readonly (ShownLease | undefined)[]): Promise<ShownLease[]> {
+  async #withNames(leases: readonly (ShownLease | undefined)[]): Promise<ShownLease[]> {
     const locks = new Map<string, Promise<LockState>>();
     const clientName = async ({ id, name, keys: [key] = [] }: ShownLease): Promise<string> => {
       if (key === undefined || name === keyText(key)) return name;

@@ -6,7 +6,7 @@ import type { Console } from '../console.ts';
 import { lockWarning } from '../locks/lock-warning.ts';
 import { fragmentOf, keyAddress, viewAddress } from '../page/address.ts';
 import { focus } from '../page/drawing.ts';
-import { columnHeads, fault, timeLeft, withEnd } from '../page/parts.ts';
+import { columnHeads, fault, timeLeft, truncateStart } from '../page/parts.ts';
 import { countOf, countText, keyText, shortId } from '../page/wording.ts';
 import { leasesShown, nameOfKey, type ShownLease } from './lease-board.ts';
 
@@ -49,12 +49,12 @@ function row(console: Console, lease: ShownLease, at: number): TemplateResult {
   return html`
     <tbody class="lease" ?data-reveal=${isChosen}>
       <tr>
-        <th scope="row"><a class="name" href=${fragmentOf(viewAddress('leases', id))} title="Lease ${id}">${withEnd(name)}</a></th>
+        <th scope="row"><a class="name" href=${fragmentOf(viewAddress('leases', id))} title="Lease ${id}">${truncateStart(name)}</a></th>
         <td><p class="keys-of">${keysOf(lease)}${isChosen ? html`<span class="quiet mono">id ${id}</span>` : nothing}</p></td>
         <td>${timeLeft(lease)}</td>
         <td class="end"><button data-row tabindex=${at === 0 ? 0 : -1} aria-label="Revoke ${name}" ?disabled=${!mayWrite} @click=${ask}>Revoke…</button></td>
       </tr>
-      ${console.leases.toRevoke === id ? html`<tr><td colspan="4">${question(console, lease)}</td></tr>` : nothing}
+      ${console.leases.toRevoke === id ? html`<tr><td colspan="4">${revokeConfirmation(console, lease)}</td></tr>` : nothing}
     </tbody>`;
 }
 
@@ -71,7 +71,7 @@ function keysOf({ id, keys }: ShownLease): unknown {
   return html`${links}${keys.length > keysShown ? html`<span class="quiet">${countText(keys.length - keysShown)} more</span>` : nothing}`;
 }
 
-function question({ leases }: Console, { id, name, keys }: ShownLease): TemplateResult {
+function revokeConfirmation({ leases }: Console, { id, name, keys }: ShownLease): TemplateResult {
   const queue = keys
     ?.map((key) => queueOfEntry({ wireKey: textFromBytes(key) ?? '', lease: id }))
     .find(Boolean);

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Auth, Client } from '@lockstep/client';
 import { emptyBytes } from '@lockstep/client/protocol';
-import { CommandedMember } from '../../../test/support/commanded-member.ts';
+import { MemberWithCli } from '../../../test/support/commanded-member.ts';
 import { CurrentUser } from './current-user.ts';
 
 describe('the current user', () => {
-  const member = new CommandedMember();
+  const member = new MemberWithCli();
 
   test('does not read the receipts of a gateway, although it has the permission', async () => {
     const auth = new Auth(member.client);

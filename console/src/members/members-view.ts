@@ -13,7 +13,7 @@ import {
 } from '../page/wording.ts';
 import { axisMax, type ChartPoint, chartPath } from './chart-path.ts';
 import { originOf } from './notices-view.ts';
-import { consequenceOf, type DownMember } from './outage.ts';
+import { faultToleranceText, type DownMember } from './outage.ts';
 import type { RateBoard } from './rate-board.ts';
 
 export function membersPanel(console: Console): TemplateResult {
@@ -21,13 +21,13 @@ export function membersPanel(console: Console): TemplateResult {
   const { status, members, down, fault } = cluster;
   return html`
     <section class="panel wide" aria-label="Members">
-      <div class="bar"><h2>Members <span class="quiet">${members.length === 0 || down.length > 0 ? nothing : consequenceOf(members, down)}</span></h2></div>
+      <div class="bar"><h2>Members <span class="quiet">${members.length === 0 || down.length > 0 ? nothing : faultToleranceText(members, down)}</span></h2></div>
       ${fault === undefined ? nothing : html`<p class="fault">${fault}</p>`}
       <ul class="cards" data-rows>${members.map((member) => card(console, member))}</ul>
       <div class="bar"><h2>Requests <span class="quiet">for keys, leases and watches over the last 10 minutes</span></h2></div>
       ${rates.fault === undefined ? nothing : html`<p class="fault">${rates.fault}</p>`}
       <div class="card large">${rateCharts(rates.samples)}</div>
-      ${status === undefined ? html`<p class="quiet">Loading…</p>` : own(status)}
+      ${status === undefined ? html`<p class="quiet">Loading…</p>` : storageDetails(status)}
     </section>`;
 }
 
@@ -80,7 +80,7 @@ function shareOf({ memberId }: MemberInfo, { samples }: RateBoard): TemplateResu
   return html`<p class="quiet">${countText(rate.perSecond)} requests per second${median}</p>`;
 }
 
-function own(status: StatusResult): TemplateResult {
+function storageDetails(status: StatusResult): TemplateResult {
   const row = (name: string, text: string | TemplateResult) =>
     html`<dt>${name}</dt><dd>${text}</dd>`;
   const { stateBytes, quotaBytes, liveBytes } = status;

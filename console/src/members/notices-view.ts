@@ -5,7 +5,7 @@ import type { Console } from '../console.ts';
 import { fragmentOf } from '../page/address.ts';
 import { isBelowPath, isOtherCluster, pageBase } from '../page/site.ts';
 import { clockText, failureText } from '../page/wording.ts';
-import { consequenceOf, statesOf } from './outage.ts';
+import { faultToleranceText, statesOf } from './outage.ts';
 
 export const alarmMeanings = {
   nospace:
@@ -52,7 +52,7 @@ function clusterNotices(console: Console): readonly TemplateResult[] {
     const names = down.map(({ member }) => member.name || member.peerAddress).join(', ');
     lines.push(html`
       <p class="notice bad"><strong>${down.length === 1 ? `Member ${names} is` : `Members ${names} are`} ${statesOf(down)}.</strong>
-        ${consequenceOf(members, down)} ${moved(console)}</p>`);
+        ${faultToleranceText(members, down)} ${failoverNotice(console)}</p>`);
   }
   if (status.leaderId === null) {
     lines.push(
@@ -73,7 +73,7 @@ function clusterNotices(console: Console): readonly TemplateResult[] {
 }
 
 /** Offers the address of the connected member, because a reload would ask the member that is gone. */
-function moved({ base, cluster, address }: Console): TemplateResult | typeof nothing {
+function failoverNotice({ base, cluster, address }: Console): TemplateResult | typeof nothing {
   if (base === pageBase) return nothing;
   return html`The console has switched to <a href=${base + fragmentOf(address)} rel="noreferrer">${cluster.status?.name}</a>.`;
 }

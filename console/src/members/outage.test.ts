@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { consequenceOf } from './outage.ts';
+import { faultToleranceText } from './outage.ts';
 
 /** @param states a letter for each member: u is up, d is down, and l is a learner that is down. */
 function consequence(states: string): string {
@@ -12,7 +12,7 @@ function consequence(states: string): string {
     isLearner: name === 'l',
   }));
   const down = members.filter(({ name }) => name !== 'u');
-  return consequenceOf(
+  return faultToleranceText(
     members,
     down.map((member) => ({ member, since: undefined, reason: undefined })),
   );

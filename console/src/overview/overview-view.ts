@@ -6,9 +6,9 @@ import type { Console } from '../console.ts';
 import { locksShown } from '../locks/lock-board.ts';
 import { statesOf } from '../members/outage.ts';
 import { fragmentOf, type View, viewAddress } from '../page/address.ts';
-import { usesList } from '../page/first-steps.ts';
+import { useCaseList } from '../page/first-steps.ts';
 import { icon } from '../page/icons.ts';
-import { written } from '../page/parts.ts';
+import { writeInfo } from '../page/parts.ts';
 import { countOf, countText, momentText, nameText, secondsText } from '../page/wording.ts';
 import type { Concern } from './concern.ts';
 import { concernsOf } from './concerns.ts';
@@ -39,7 +39,7 @@ export function overviewPanel(console: Console): TemplateResult {
       ${gaps.map((text) => html`<p class="quiet">${text}</p>`)}
       ${
         gaps.length === 0 && isUnused(console)
-          ? html`<div class="bar"><h2>The store is empty. What would you like to do?</h2></div>${usesList()}`
+          ? html`<div class="bar"><h2>The store is empty. What would you like to do?</h2></div>${useCaseList()}`
           : html`<div class="bar"><h2>Cluster</h2></div><ul class="tiles">${tiles(console)}</ul>`
       }
       ${lastActions(console)}
@@ -138,7 +138,7 @@ function lastActions({ actionLog: { actions }, now }: Console): TemplateResult |
         (one) => html`
           <li>
             <p><span class="deed">${nameText(one.deed)}</span>${one.reason && html` <span class="quiet">“${nameText(one.reason)}”</span>`}</p>
-            <p class="change">${written(one, now)}</p>
+            <p class="change">${writeInfo(one, now)}</p>
           </li>`,
       )}
     </ol>`;

@@ -45,17 +45,17 @@ const firstSteps = {
   },
 } as const satisfies Record<string, FirstStep>;
 
-type Use = keyof typeof firstSteps;
+type UseCase = keyof typeof firstSteps;
 
 /** The content of a page that has nothing to list yet. */
-export function emptyPage(use: Use, title: string): TemplateResult {
+export function emptyPage(use: UseCase, title: string): TemplateResult {
   const { gives, shows, command, where } = firstSteps[use];
   return html`<p><strong>${title}</strong></p><p>${gives} ${shows}</p><pre>${command}</pre><p>${where}</p>`;
 }
 
 /** Suggests the four use cases while the store has none of them. */
-export function usesList(): TemplateResult {
-  const uses = Object.keys(firstSteps) as Use[];
+export function useCaseList(): TemplateResult {
+  const uses = Object.keys(firstSteps) as UseCase[];
   return html`<ul class="uses">${uses.map((use) => {
     const { use: name, gives, command } = firstSteps[use];
     return html`<li><a class="tile" href=${fragmentOf(viewAddress(use))}>

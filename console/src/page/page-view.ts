@@ -17,7 +17,7 @@ import { overviewPanel } from '../overview/overview-view.ts';
 import { fragmentOf, type View, viewAddress, views } from './address.ts';
 import { icon } from './icons.ts';
 import { OnDemand } from './on-demand.ts';
-import { clusterTag, tool } from './parts.ts';
+import { clusterTag, toolButton } from './parts.ts';
 import { clusterLabel } from './site.ts';
 import { countText, keyText } from './wording.ts';
 
@@ -172,7 +172,7 @@ function toast({ toast }: Console): TemplateResult {
       <div class="toast ${message.isFault ? 'bad' : ''}">
         <p>${message.text}</p>
         ${message.undo && html`<button @click=${message.undo}>${icon('undo')}Undo</button>`}
-        ${tool('close', 'Dismiss', () => toast.show(undefined), 'bare')}
+        ${toolButton('close', 'Dismiss', () => toast.show(undefined), 'bare')}
       </div>`;
   return html`<div id="toast" role="status">${shown}</div>`;
 }

@@ -32,7 +32,7 @@ export function checkbox(
 }
 
 /** A button whose label is visible only to screen readers when space is tight. */
-export function tool(name: Icon, label: string, click: () => void, kind = ''): TemplateResult {
+export function toolButton(name: Icon, label: string, click: () => void, kind = ''): TemplateResult {
   return html`
     <button type="button" class="tool ${kind}" title=${label} @click=${click}
       >${icon(name)}<span class="label">${label}</span></button>`;
@@ -41,12 +41,12 @@ export function tool(name: Icon, label: string, click: () => void, kind = ''): T
 export const readOnlyText = 'Read-only: you do not have permission to change this.';
 
 /** Like {@link toolButton}, but disabled for a user without write permission. */
-export function writingTool(
+export function writeButton(
   mayWrite: boolean,
-  ...[name, label, click, kind = '']: Parameters<typeof tool>
+  ...[name, label, click, kind = '']: Parameters<typeof toolButton>
 ): TemplateResult {
   return mayWrite
-    ? tool(name, label, click, kind)
+    ? toolButton(name, label, click, kind)
     : html`<button type="button" class="tool ${kind}" title=${readOnlyText} disabled
         >${icon(name)}<span class="label">${label}</span></button>`;
 }
@@ -87,18 +87,18 @@ export function fault(id: string, text: string | undefined): TemplateResult {
 }
 
 /** Cuts the start of a text that does not fit, because keys differ at their end. */
-export function withEnd(text: unknown): TemplateResult {
+export function truncateStart(text: unknown): TemplateResult {
   return html`<span class="with-end"><bdi dir="ltr">${text}</bdi></span>`;
 }
 
-export interface Written {
+export interface WriteInfo {
   readonly writtenAt: Date | undefined;
   readonly author: string | undefined;
   readonly modRevision: number;
 }
 
 /** Shows when and by whom a version was written. An etcd knows only the revision. */
-export function written({ writtenAt, author, modRevision }: Written, now: number): TemplateResult {
+export function writeInfo({ writtenAt, author, modRevision }: WriteInfo, now: number): TemplateResult {
   if (writtenAt === undefined) return html`<span class="when">at revision ${modRevision}</span>`;
   const exact = momentText(writtenAt.getTime(), now);
   return html`
@@ -109,6 +109,6 @@ export function written({ writtenAt, author, modRevision }: Written, now: number
 }
 
 /** Returns the text of the field that sent an event. */
-export function typedIn({ target }: Event): string {
+export function inputValueOf({ target }: Event): string {
   return (target as HTMLInputElement | HTMLTextAreaElement).value;
 }

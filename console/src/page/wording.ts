@@ -19,21 +19,21 @@ export function bytesOf(wire: WireBytes): ByteString {
  */
 export function keyText(key: ByteString): string {
   const text = textFromBytes(key);
-  return text === undefined ? `0x${hex(key)}` : visible(text).replace(outerSpaces, shownSpaces);
+  return text === undefined ? `0x${hex(key)}` : escapeInvisible(text).replace(outerSpaces, shownSpaces);
 }
 
 export function preview(value: ByteString, charactersMax = 120): string {
   // The cut may be inside a character, so keep more bytes than are needed.
   const isCut = value.length > charactersMax * 4;
   const begin = (isCut ? value.slice(0, charactersMax * 4) : value) as ByteString;
-  const text = textFromBytes(begin) ?? (isCut ? textOfBegin(begin) : undefined);
+  const text = textFromBytes(begin) ?? (isCut ? decodeTruncated(begin) : undefined);
   if (text === undefined) return `0x${hex(begin.slice(0, charactersMax / 2))}`;
   return textPreview(isCut ? `${text}…` : text, charactersMax);
 }
 
 /** Returns the start of a text as one line. */
 export function textPreview(text: string, charactersMax = 120): string {
-  const line = visible(text.slice(0, charactersMax).replace(/\s+/g, ' '));
+  const line = escapeInvisible(text.slice(0, charactersMax).replace(/\s+/g, ' '));
   return text.length > charactersMax ? `${line}…` : line;
 }
 
@@ -48,7 +48,7 @@ export function valuePreview(text: string, charactersMax = 120): string {
 
 /** Escapes invisible characters, which any client can write into a name. */
 export function nameText(name: string): string {
-  return visible(name);
+  return escapeInvisible(name);
 }
 
 /** At the start or the end of a key, or of a folder in it. */
@@ -58,7 +58,7 @@ function shownSpaces(spaces: string): string {
   return spaces.replace(/\r?\n/g, '↵').replace(/\s/g, '␣');
 }
 
-function textOfBegin(begin: ByteString): string | undefined {
+function decodeTruncated(begin: ByteString): string | undefined {
   for (let cut = 1; cut <= 3; cut++) {
     const text = textFromBytes(begin.slice(0, -cut) as ByteString);
     if (text !== undefined) return text;
@@ -68,10 +68,10 @@ function textOfBegin(begin: ByteString): string | undefined {
 
 // Control characters, text direction marks, and spaces that look like a regular space. Persian
 // words and emoji need joiners, so those count as invisible only next to ASCII.
-const unseen = /(?! |(?<=\P{ASCII})[\u200c\u200d]\P{ASCII})[\p{Cc}\p{Cf}\p{Z}]/gu;
+const invisibleChars = /(?! |(?<=\P{ASCII})[\u200c\u200d]\P{ASCII})[\p{Cc}\p{Cf}\p{Z}]/gu;
 
-function visible(text: string): string {
-  return text.replace(unseen, (one) => `\\u{${one.codePointAt(0)?.toString(16) ?? ''}}`);
+function escapeInvisible(text: string): string {
+  return text.replace(invisibleChars, (one) => `\\u{${one.codePointAt(0)?.toString(16) ?? ''}}`);
 }
 
 function hex(bytes: string): string {
@@ -147,11 +147,11 @@ export function shortId(id: string): string {
  * @param action what was attempted, for the message "You are not allowed to ..." if a permission is
  * missing.
  */
-export function failureText(error: unknown, deed?: string): string {
-  if (deed !== undefined && error instanceof DeniedError && error.code === 'permission_denied') {
+export function failureText(error: unknown, action?: string): string {
+  if (action !== undefined && error instanceof DeniedError && error.code === 'permission_denied') {
     // Members running 1.0 or 1.1 don't name the missing permission.
     const [, why = 'none of your roles permit it'] = error.message.split('denied; ');
-    return `You are not allowed to ${deed}: ${why.replace('the user lacks', 'you need')}.`;
+    return `You are not allowed to ${action}: ${why.replace('the user lacks', 'you need')}.`;
   }
   const text = messageOf(error);
   // A key at the start keeps its case.

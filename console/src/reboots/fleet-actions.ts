@@ -3,31 +3,31 @@ import type { Operator } from '@lockstep/reboot-coordinator';
 import { hostName, orderText, redCheckOf } from '@lockstep/reboot-coordinator/internal/description';
 import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
 import type { FleetStatus, GroupStatus, HostStatus } from '@lockstep/reboot-coordinator/policy';
-import { type Action, rechecked } from '../actions/action.ts';
+import { type Action, withRecheck } from '../actions/action.ts';
 import { OnDemand } from '../page/on-demand.ts';
 
-export const operatorCode = new OnDemand(() => import('./operator.ts'));
+export const operatorModule = new OnDemand(() => import('./operator.ts'));
 
 const keys = new FleetKeys();
 
-function order(
+function operatorRequest(
   send: (operator: Operator, reason: string) => Promise<void>,
   result: string,
 ): Action['run'] {
   return async ({ client, by, reason }) => {
-    const { Operator } = await operatorCode.load();
+    const { Operator } = await operatorModule.load();
     await send(new Operator(client, { by }), reason);
     return result;
   };
 }
 
 /** @param actionsIn returns the same actions from a later status. */
-function ofStatus(
+function withStatusRecheck(
   actions: readonly Action[],
   actionsIn: (status: FleetStatus) => readonly Action[],
 ): Action[] {
-  return rechecked(actions, async (client) => {
-    const { Operator } = await operatorCode.load();
+  return withRecheck(actions, async (client) => {
+    const { Operator } = await operatorModule.load();
     return actionsIn(await new Operator(client, { by: '' }).status());
   });
 }
@@ -43,15 +43,15 @@ export function fleetActions({ paused }: FleetStatus): Action[] {
     ],
     key: keys.fleetPause,
     deed: 'resumed the whole fleet',
-    run: order((operator, reason) => operator.resume('fleet', reason), 'Fleet resumed.'),
+    run: operatorRequest((operator, reason) => operator.resume('fleet', reason), 'Fleet resumed.'),
   };
-  return ofStatus([resume], fleetActions);
+  return withStatusRecheck([resume], fleetActions);
 }
 
 export function groupActions(group: GroupStatus): Action[] {
   if (group.policy === undefined) return [];
-  const isStopped = group.paused !== undefined || group.isBreakerOpen;
-  return ofStatus([isStopped ? resumeGroup(group) : pauseGroup(group)], ({ groups }) =>
+  const canResume = group.paused !== undefined || group.isBreakerOpen;
+  return withStatusRecheck([canResume ? resumeGroup(group) : pauseGroup(group)], ({ groups }) =>
     groups.filter(({ name }) => name === group.name).flatMap(groupActions),
   );
 }
@@ -66,7 +66,7 @@ function pauseGroup({ name: group }: GroupStatus): Action {
     ],
     key: keys.groupPause(group),
     deed: `paused group ${group}`,
-    run: order((operator, reason) => operator.pause({ group }, reason), `Group ${group} paused.`),
+    run: operatorRequest((operator, reason) => operator.pause({ group }, reason), `Group ${group} paused.`),
   };
 }
 
@@ -91,7 +91,7 @@ function resumeGroup({ name: group, paused, isBreakerOpen }: GroupStatus): Actio
         : undefined,
     key: keys.groupPause(group),
     deed: `resumed group ${group}`,
-    run: order(
+    run: operatorRequest(
       (operator, reason) => operator.resume({ group }, reason),
       paused !== undefined && isBreakerOpen
         ? `Group ${group} is no longer paused, but its rollout is still halted.`
@@ -114,12 +114,12 @@ export function versionActions(version: string, status: FleetStatus): Action[] {
     risk: 'If this version caused the failures, more hosts will fail.',
     key: keys.versionPause(version),
     deed: `unblocked version ${version}`,
-    run: order(
+    run: operatorRequest(
       (operator, reason) => operator.resume({ version }, reason),
       `Hosts can reboot into ${version} again.`,
     ),
   };
-  return ofStatus([resume], (later) => versionActions(version, later));
+  return withStatusRecheck([resume], (later) => versionActions(version, later));
 }
 
 /** Returns the actions that fit the state of a host, the likeliest first. */
@@ -130,7 +130,7 @@ export function hostActions(host: HostStatus): Action[] {
     grant === undefined ? rebootNow(host) : release(host),
     paused !== undefined || isQuarantined ? resumeHost(host) : pauseHost(host),
   ];
-  return ofStatus(actions, ({ hosts }) =>
+  return withStatusRecheck(actions, ({ hosts }) =>
     hosts.filter(({ id }) => id === host.id).flatMap(hostActions),
   );
 }
@@ -146,7 +146,7 @@ function pauseHost(host: HostStatus): Action {
     ],
     key: keys.hostPause(id),
     deed: `paused host ${name}`,
-    run: order((operator, reason) => operator.pause({ host: id }, reason), `${name} paused.`),
+    run: operatorRequest((operator, reason) => operator.pause({ host: id }, reason), `${name} paused.`),
   };
 }
 
@@ -162,7 +162,7 @@ function resumeHost(host: HostStatus): Action {
     ],
     key: keys.hostPause(id),
     deed: `resumed host ${name}`,
-    run: order((operator, reason) => operator.resume({ host: id }, reason), `${name} resumed.`),
+    run: operatorRequest((operator, reason) => operator.resume({ host: id }, reason), `${name} resumed.`),
   };
 }
 
@@ -181,7 +181,7 @@ function rebootNow(host: HostStatus): Action {
       `A check is failing (${red}), so it will reboot even if other hosts are down or it is still serving traffic.`,
     key: keys.now(id),
     deed: `requested a reboot of ${name}`,
-    run: order(
+    run: operatorRequest(
       (operator, reason) => operator.now(id, reason),
       `${name} will reboot next in ${group}.`,
     ),
@@ -209,7 +209,7 @@ function release(host: HostStatus): Action {
     basis: [host.grant?.id, host.bootId],
     key: keys.host(id),
     deed: `released the slot held by ${name}`,
-    run: order(
+    run: operatorRequest(
       (operator, reason) => operator.release(id, reason),
       `${name} no longer holds a slot.`,
     ),
@@ -231,6 +231,6 @@ function remove(host: HostStatus): Action {
     basis: [host.grant?.id, host.bootId],
     key: keys.host(id),
     deed: `removed host ${name}`,
-    run: order((operator, reason) => operator.decommission(id, reason), `${name} removed.`),
+    run: operatorRequest((operator, reason) => operator.decommission(id, reason), `${name} removed.`),
   };
 }

@@ -11,9 +11,9 @@ import type { HistoryEntry } from '@lockstep/reboot-coordinator/policy';
 import type { ClusterBoard } from '../members/cluster-board.ts';
 import type { Concern } from '../overview/concern.ts';
 import { failureText } from '../page/wording.ts';
-import { operatorCode } from './fleet-actions.ts';
+import { operatorModule } from './fleet-actions.ts';
 import { fleetConcerns } from './fleet-concerns.ts';
-import { type FleetPicture, pictureOf } from './fleet-picture.ts';
+import { type FleetViewModel, viewModelOf } from './fleet-picture.ts';
 import { type Reboot, rolloutsIn } from './timeline.ts';
 
 /** Minimum interval between two updates of the fleet view. */
@@ -28,7 +28,7 @@ const pauseFactor = 4;
 const cellsPerFrame = 400;
 
 /** What the page shows of the fleet. */
-type Shown = 'hosts' | 'concerns' | 'count';
+type DetailLevel = 'hosts' | 'concerns' | 'count';
 
 /** The state of the fleet view. It watches the records of the reboot coordinator, and their history once the view is open. */
 export class FleetBoard {
@@ -37,13 +37,13 @@ export class FleetBoard {
   readonly #changed: () => void;
   readonly #keys = new FleetKeys();
   #fleet: Fleet | undefined;
-  #picture: FleetPicture | undefined;
+  #picture: FleetViewModel | undefined;
   #fault: string | undefined;
   #chosen: string | undefined;
   #active: string | undefined;
   #only: HostSign | undefined;
   #concerns: readonly Concern[] = [];
-  #shown: Shown = 'count';
+  #shown: DetailLevel = 'count';
   #drawnAt = Number.NEGATIVE_INFINITY;
   #followsHistory = false;
   #history: readonly HistoryEntry[] = [];
@@ -81,7 +81,7 @@ export class FleetBoard {
   }
 
   /** Undefined until all records and the member's time have been read. */
-  get picture(): FleetPicture | undefined {
+  get picture(): FleetViewModel | undefined {
     return this.#picture;
   }
 
@@ -107,7 +107,7 @@ export class FleetBoard {
   }
 
   /** @param id the chosen host, if the hosts are shown. */
-  show(shown: Shown, id: string | undefined): void {
+  show(shown: DetailLevel, id: string | undefined): void {
     if (shown !== this.#shown) this.#cellsMax = cellsPerFrame;
     this.#shown = shown;
     this.#chosen = shown === 'hosts' ? id : undefined;
@@ -158,7 +158,7 @@ export class FleetBoard {
     const begun = performance.now();
     const memberFault = memberFaultOf(this.#cluster);
     const what = { now, memberFault };
-    this.#picture = pictureOf(statusOf(this.#fleet, what));
+    this.#picture = viewModelOf(statusOf(this.#fleet, what));
     this.#concerns = fleetConcerns(this.#picture);
     const ended = performance.now();
     this.#drawnAt = ended;
@@ -170,7 +170,7 @@ export class FleetBoard {
   async #followHistory(): Promise<void> {
     this.#followsHistory = true;
     try {
-      const { Operator } = await operatorCode.load();
+      const { Operator } = await operatorModule.load();
       const options = { limit: historyMax, signal: this.#closing.signal };
       this.#history = [];
       this.#historyFault = undefined;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Fleet, FleetKeys, statusOf } from '@lockstep/reboot-coordinator/internal/policy';
 import { fleetConcerns } from './fleet-concerns.ts';
-import { limitOf, pictureOf } from './fleet-picture.ts';
+import { limitOf, viewModelOf } from './fleet-picture.ts';
 
 const now = Date.UTC(2026, 4, 4, 12);
 
@@ -15,7 +15,7 @@ function titlesFor(cause: string, ageMs: number): string[] {
   fleet.apply(fleet.keys.group('web'), '{"limit":{"count":1}}', 1);
   fleet.apply(fleet.keys.host('a'), JSON.stringify(host), 1);
   fleet.apply(fleet.keys.alive('a'), agent, 1);
-  return fleetConcerns(pictureOf(statusOf(fleet, { now }))).map(({ title }) => title);
+  return fleetConcerns(viewModelOf(statusOf(fleet, { now }))).map(({ title }) => title);
 }
 
 test('a host that cannot tell needs attention only when the webhook is told, too', () => {
@@ -42,7 +42,7 @@ function fleetWith(hosts: Readonly<Record<string, object>>) {
     fleet.apply(keys.alive(id), agent, 1);
   };
   for (const [id, fields] of Object.entries(hosts)) writeHost(id, fields);
-  return { keys, write, writeHost, picture: () => pictureOf(statusOf(fleet, { now })) };
+  return { keys, write, writeHost, picture: () => viewModelOf(statusOf(fleet, { now })) };
 }
 
 const request = { at: now, reason: 'kernel', isAsking: true, target: 'v2' };

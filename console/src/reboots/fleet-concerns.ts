@@ -18,10 +18,10 @@ import type { Concern } from '../overview/concern.ts';
 import { viewAddress } from '../page/address.ts';
 import { countOf, failureText } from '../page/wording.ts';
 import { fleetActions, groupActions, hostActions, versionActions } from './fleet-actions.ts';
-import type { FleetPicture } from './fleet-picture.ts';
+import type { FleetViewModel } from './fleet-picture.ts';
 
 /** Returns a card for each incident, and one for a paused fleet. */
-export function fleetConcerns(picture: FleetPicture): Concern[] {
+export function fleetConcerns(picture: FleetViewModel): Concern[] {
   const { status } = picture;
   const { incidents = [] } = status;
   const paused = status.blocks.find(({ kind }) => kind === 'paused');
@@ -33,7 +33,7 @@ export function fleetConcerns(picture: FleetPicture): Concern[] {
       ? []
       : [ofFleet('The fleet is paused', withoutCure(paused), fleetActions(status))]),
     ...Object.entries(warnings).flatMap(([kind, [, several]]) =>
-      summarized(
+      summarize(
         incidents.filter((one) => one.kind === kind && isMinor(one)),
         several,
         picture,
@@ -48,7 +48,7 @@ function ofFleet(title: string, detail: string, actions: readonly Action[] = [])
 }
 
 /** The card is about the next thing to do, and moves on to the next problem once that is done. */
-function incidentConcern(incident: Incident, picture: FleetPicture): Concern {
+function incidentConcern(incident: Incident, picture: FleetViewModel): Concern {
   const concern = symptomConcern(incident.problems[0], picture);
   return {
     ...concern,
@@ -85,7 +85,7 @@ function consequencesOf(
   ].filter((text) => text !== false);
 }
 
-function symptomConcern(symptom: Symptom, { status, hosts }: FleetPicture): Concern {
+function symptomConcern(symptom: Symptom, { status, hosts }: FleetViewModel): Concern {
   const { kind, why, since } = symptom;
   if (symptom.of === 'fleet') {
     const { version } = symptom;
@@ -97,7 +97,7 @@ function symptomConcern(symptom: Symptom, { status, hosts }: FleetPicture): Conc
   }
   if (symptom.of === 'host') {
     const host = hosts.get(symptom.host);
-    const grave = host && hostConcern({ ...host, problems: withFirst(symptom, host) }, status.at);
+    const grave = host && hostConcern({ ...host, problems: withMainProblem(symptom, host) }, status.at);
     return (
       grave ?? {
         level: 'warn',
@@ -128,12 +128,12 @@ function symptomConcern(symptom: Symptom, { status, hosts }: FleetPicture): Conc
 }
 
 /** Hides the host's other severe problems, which have their own cards. */
-function withFirst(first: HostProblem, { problems = [] }: HostStatus): HostProblem[] {
-  return [first, ...problems.filter(({ kind }) => !graveKinds.includes(kind))];
+function withMainProblem(first: HostProblem, { problems = [] }: HostStatus): HostProblem[] {
+  return [first, ...problems.filter(({ kind }) => !severeKinds.includes(kind))];
 }
 
 /** These problems give a host a line of its own. */
-const graveKinds: readonly HostProblem['kind'][] = [
+const severeKinds: readonly HostProblem['kind'][] = [
   'failed',
   'overdue',
   'quarantined',
@@ -143,7 +143,7 @@ const graveKinds: readonly HostProblem['kind'][] = [
 
 export function hostConcern(host: HostStatus, now: number): Concern | undefined {
   const { id, since, overdueIn, problems } = host;
-  const { kind, why } = firstOf(problems, ...graveKinds) ?? {};
+  const { kind, why } = firstOf(problems, ...severeKinds) ?? {};
   if (why === undefined) return undefined;
   const concern = (what: string, detail: string, actions: readonly Action[] = []): Concern => ({
     level: 'bad',
@@ -183,10 +183,10 @@ const warnings: Partial<Record<HostProblem['kind'], readonly [one: string, sever
 /** More incidents of the same minor kind share a card. */
 const cardsMax = 3;
 
-function summarized(
+function summarize(
   incidents: readonly Incident[],
   several: string,
-  picture: FleetPicture,
+  picture: FleetViewModel,
 ): Concern[] {
   const concerns = incidents.slice(0, cardsMax).map((one) => incidentConcern(one, picture));
   const [first] = concerns;

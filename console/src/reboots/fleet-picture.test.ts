@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hostSigns } from '@lockstep/reboot-coordinator/internal/description';
 import { Fleet, FleetKeys, statusOf } from '@lockstep/reboot-coordinator/internal/policy';
-import { pictureOf, symbols } from './fleet-picture.ts';
+import { viewModelOf, symbols } from './fleet-picture.ts';
 
 const now = Date.UTC(2026, 4, 4, 12);
 
@@ -19,7 +19,7 @@ test('pictureOf() sorts the hosts of a group by name, with numbers by value, and
     fleet.apply(fleet.keys.host(record.id), JSON.stringify(whole), 1);
   }
   fleet.apply(fleet.keys.group('empty'), '{"limit":{"count":1}}', 2);
-  const { groups, counts } = pictureOf(statusOf(fleet, { now }));
+  const { groups, counts } = viewModelOf(statusOf(fleet, { now }));
   assert.deepEqual(
     groups.map(({ status, hosts }) => [status.name, ...hosts.map(({ id }) => id)]),
     [['db', 'db-1'], ['empty'], ['web', 'web-2', 'x', 'web-10']],

@@ -28,7 +28,7 @@ export const symbols: Readonly<Record<HostSign, string>> = {
   quarantined: 'M3.5 7h9v6.5h-9zM5.5 7V5a2.5 2.5 0 0 1 5 0v2',
 };
 
-export interface GroupPicture {
+export interface GroupViewModel {
   readonly status: GroupStatus;
   /** Sorted by name, so that a cell does not move when its state changes. */
   readonly hosts: readonly HostStatus[];
@@ -36,15 +36,15 @@ export interface GroupPicture {
   readonly slots: string;
 }
 
-export interface FleetPicture {
+export interface FleetViewModel {
   readonly status: FleetStatus;
-  readonly groups: readonly GroupPicture[];
+  readonly groups: readonly GroupViewModel[];
   readonly counts: ReadonlyMap<HostSign, number>;
   /** By id. */
   readonly hosts: ReadonlyMap<string, HostStatus>;
 }
 
-export function pictureOf(status: FleetStatus): FleetPicture {
+export function viewModelOf(status: FleetStatus): FleetViewModel {
   const counts = new Map<HostSign, number>();
   for (const sign of status.hosts.flatMap(signsOf)) counts.set(sign, (counts.get(sign) ?? 0) + 1);
   const byGroup = hostsByGroup(status);
@@ -76,8 +76,8 @@ function slotsText({ taken, slots }: GroupStatus, hosts: readonly HostStatus[]):
     if (down > 0) parts.push(`${countOf(down, 'host')} down`);
   }
   // Explain why hosts are waiting although slots are free.
-  const [wider] = hosts.flatMap(({ whyNot: [block] = [] }) =>
-    (block?.kind === 'fleet_full' || block?.kind === 'zone_full') && !block.isLasting ? block : [],
+  const [wider] = hosts.flatMap(({ whyNot: [reason] = [] }) =>
+    (reason?.kind === 'fleet_full' || reason?.kind === 'zone_full') && !reason.isLasting ? reason : [],
   );
   return parts.join(', ') + (wider === undefined ? '' : `; waiting because ${wider.message}`);
 }
@@ -89,15 +89,15 @@ const limitNames: Partial<Record<BlockKind, string>> = {
 };
 
 /** Returns the limit that a host is waiting for, unless something else comes first. */
-export function limitOf({ whyNot: [block] = [] }: HostStatus): string | undefined {
-  const name = block && limitNames[block.kind];
+export function limitOf({ whyNot: [reason] = [] }: HostStatus): string | undefined {
+  const name = reason && limitNames[reason.kind];
   return name && `the ${name} limit`;
 }
 
 /** Sorts `web-2` before `web-10`. */
 function byName(hosts: readonly HostStatus[]): readonly HostStatus[] {
   return hosts
-    .map((host) => ({ host, order: orderOf(hostName(host)) }))
+    .map((host) => ({ host, order: sortKeyOf(hostName(host)) }))
     .sort((a, b) =>
       a.order < b.order ? -1 : a.order > b.order ? 1 : a.host.id < b.host.id ? -1 : 1,
     )
@@ -105,6 +105,6 @@ function byName(hosts: readonly HostStatus[]): readonly HostStatus[] {
 }
 
 /** Pads numbers to the same width, so that they sort by value. */
-function orderOf(name: string): string {
+function sortKeyOf(name: string): string {
   return name.replace(/\d+/g, (digits) => digits.padStart(12, '0'));
 }

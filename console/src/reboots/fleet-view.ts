@@ -19,19 +19,19 @@ import type { Console } from '../console.ts';
 import { fragmentOf, viewAddress } from '../page/address.ts';
 import { emptyPage } from '../page/first-steps.ts';
 import { countOf, countText, failureText, momentText, secondsText } from '../page/wording.ts';
-import { fleetActions, groupActions, operatorCode, versionActions } from './fleet-actions.ts';
+import { fleetActions, groupActions, operatorModule, versionActions } from './fleet-actions.ts';
 import type { FleetBoard } from './fleet-board.ts';
-import { type FleetPicture, type GroupPicture, limitOf } from './fleet-picture.ts';
+import { type FleetViewModel, type GroupViewModel, limitOf } from './fleet-picture.ts';
 import { moveInGrid } from './grid-keys.ts';
 import { hostDetail, signIcon, withHostLinks } from './host-view.ts';
 import { progress, timeline } from './rollout-view.ts';
-import { ended } from './timeline.ts';
+import { asFinished } from './timeline.ts';
 
 // Preload, so that actions still work if the member that served the page goes down.
-operatorCode.load().catch(() => {});
+operatorModule.load().catch(() => {});
 
 /** Maximum number of fleet-wide reasons to show; others are only counted. */
-const blocksShown = 5;
+const reasonsShown = 5;
 const hostsInOverview = 20;
 
 /** Shows the hosts in a grid, by group, and the details of the selected host. */
@@ -44,7 +44,7 @@ export function fleetPanel(console: Console, fleet: FleetBoard): TemplateResult 
       ${
         picture !== undefined
           ? isEmpty(picture)
-            ? beginning()
+            ? emptyFleet()
             : board(console, fleet, picture)
           : fault === undefined
             ? html`<p class="quiet" role="status">Loading…</p>`
@@ -61,16 +61,16 @@ export function fleetPanel(console: Console, fleet: FleetBoard): TemplateResult 
     }`;
 }
 
-function isEmpty({ groups, status }: FleetPicture): boolean {
+function isEmpty({ groups, status }: FleetViewModel): boolean {
   return groups.length === 0 && status.blocks.length === 0;
 }
 
-function beginning(): TemplateResult {
+function emptyFleet(): TemplateResult {
   return html`<div class="empty">${emptyPage('fleet', 'No hosts are registered.')}</div>`;
 }
 
 /** Lists the hosts that reboot or wait, while no host is chosen. */
-function overview({ status: { hosts, at } }: FleetPicture): TemplateResult {
+function overview({ status: { hosts, at } }: FleetViewModel): TemplateResult {
   const busy = hosts.filter(({ state }) => state !== 'idle' && state !== 'done');
   const place = ({ state, position = 0 }: HostStatus) =>
     state === 'failed' || state === 'overdue' ? -1 : state === 'waiting' ? 1 + position : 0;
@@ -92,7 +92,7 @@ function overview({ status: { hosts, at } }: FleetPicture): TemplateResult {
     <p class="quiet">Select a host to see its state and why it is waiting.</p>`;
 }
 
-function board(console: Console, fleet: FleetBoard, picture: FleetPicture): TemplateResult {
+function board(console: Console, fleet: FleetBoard, picture: FleetViewModel): TemplateResult {
   const { status } = picture;
   const { versionBlocks = [], incidents = [] } = status;
   const notice = (text: unknown, actions: readonly Action[], style = 'notice') => html`
@@ -109,20 +109,20 @@ function board(console: Console, fleet: FleetBoard, picture: FleetPicture): Temp
     return notice(text, versionActions(version, status), isIncident ? 'notice' : 'quiet');
   };
   // Routine waits for a slot aren't worth showing.
-  const blocks = picture.status.blocks.filter(
+  const waitReasons = picture.status.blocks.filter(
     ({ kind, isLasting }) => kind !== 'fleet_full' || isLasting,
   );
   const only = fleet.only;
   const isShown = (host: HostStatus) => only === undefined || signsOf(host).includes(only);
-  let room = fleet.cellsMax;
+  let cellsLeft = fleet.cellsMax;
   const groups = picture.groups.map((group) => {
     const { hosts } = group;
     const shown = only === undefined ? hosts : hosts.filter(isShown);
-    const drawn = shown.slice(0, Math.max(0, room));
-    room -= shown.length;
+    const drawn = shown.slice(0, Math.max(0, cellsLeft));
+    cellsLeft -= shown.length;
     return { group, hosts: drawn };
   });
-  if (room < 0) fleet.drawMore();
+  if (cellsLeft < 0) fleet.drawMore();
   const active = fleet.active === undefined ? undefined : picture.hosts.get(fleet.active);
   // Only one cell is in the tab order; the arrow keys move from there.
   const tabbed =
@@ -138,9 +138,9 @@ function board(console: Console, fleet: FleetBoard, picture: FleetPicture): Temp
     );
   };
   return html`
-    ${blocks.slice(0, blocksShown).map(fleetNotice)}
-    ${blocks.length > blocksShown ? html`<p class="quiet">${countText(blocks.length - blocksShown)} more reasons</p>` : nothing}
-    ${versionBlocks.slice(0, blocksShown).map(versionNotice)}
+    ${waitReasons.slice(0, reasonsShown).map(fleetNotice)}
+    ${waitReasons.length > reasonsShown ? html`<p class="quiet">${countText(waitReasons.length - reasonsShown)} more reasons</p>` : nothing}
+    ${versionBlocks.slice(0, reasonsShown).map(versionNotice)}
     ${fleet.historyFault && html`<p class="quiet">The timeline is unavailable. ${fleet.historyFault}</p>`}
     <div class="groups" @focusin=${choose} @click=${choose} @keydown=${moveInGrid}>
       ${repeat(
@@ -152,7 +152,7 @@ function board(console: Console, fleet: FleetBoard, picture: FleetPicture): Temp
 }
 
 /** Shows the number of hosts per sign. Each button filters the hosts by its sign. */
-function legend(fleet: FleetBoard, { counts }: FleetPicture): TemplateResult {
+function legend(fleet: FleetBoard, { counts }: FleetViewModel): TemplateResult {
   const button = (sign: HostSign) => html`
       <button class="sign-of ${sign}" aria-pressed=${fleet.only === sign}
         @click=${() => fleet.showOnly(fleet.only === sign ? undefined : sign)}
@@ -164,24 +164,24 @@ function legend(fleet: FleetBoard, { counts }: FleetPicture): TemplateResult {
     </div>`;
 }
 
-interface Shown {
+interface GridContext {
   readonly console: Console;
   readonly fleet: FleetBoard;
-  readonly picture: FleetPicture;
+  readonly picture: FleetViewModel;
   readonly tabbed: string | undefined;
 }
 
 /** @param drawn the hosts that get a cell. */
 function groupSection(
-  { status, hosts, slots }: GroupPicture,
+  { status, hosts, slots }: GroupViewModel,
   drawn: readonly HostStatus[],
-  shown: Shown,
+  shown: GridContext,
 ): TemplateResult {
   const { console, fleet, picture } = shown;
   const { name } = status;
   const reboots = fleet
     .rolloutOf(name)
-    .map((one) => (picture.hosts.get(one.host)?.grant ? one : ended(one)));
+    .map((one) => (picture.hosts.get(one.host)?.grant ? one : asFinished(one)));
   return html`
     <section class="group" aria-label="Group ${name}">
       <div class="group-head">
@@ -231,7 +231,7 @@ function groupTags({ blocks, isBreakerOpen, paused }: GroupStatus): TemplateResu
 }
 
 /** Redraws only changed cells, because a fleet may have thousands. */
-function cell(host: HostStatus, { tabbed, fleet: { chosen }, picture }: Shown): unknown {
+function cell(host: HostStatus, { tabbed, fleet: { chosen }, picture }: GridContext): unknown {
   const now = picture.status.at;
   const { id, state, version, since, isAlive, paused, isQuarantined } = host;
   const name = hostName(host);
@@ -248,7 +248,7 @@ function cell(host: HostStatus, { tabbed, fleet: { chosen }, picture }: Shown): 
     isQuarantined,
     isTabbed,
     isChosen,
-    doubtOf(host),
+    hiddenProblemOf(host),
   ];
   return guard(
     seen,
@@ -267,7 +267,7 @@ function cell(host: HostStatus, { tabbed, fleet: { chosen }, picture }: Shown): 
 }
 
 /** Returns a problem that the host's state doesn't reveal. */
-function doubtOf({ grant, problems, unfitCause }: HostStatus): string | undefined {
+function hiddenProblemOf({ grant, problems, unfitCause }: HostStatus): string | undefined {
   if (grant !== undefined) return undefined;
   if (firstOf(problems, 'red')) return unfitCause ? 'out of rotation' : 'check failing';
   if (firstOf(problems, 'outdated')) return 'not patched';
@@ -275,9 +275,9 @@ function doubtOf({ grant, problems, unfitCause }: HostStatus): string | undefine
 }
 
 function markLines(host: HostStatus): TemplateResult | typeof nothing {
-  const [found, doubt] = [marksOf(host), doubtOf(host)];
-  if (found.length === 0 && doubt === undefined) return nothing;
+  const [found, hiddenProblem] = [marksOf(host), hiddenProblemOf(host)];
+  if (found.length === 0 && hiddenProblem === undefined) return nothing;
   const line = (mark: HostSign, text = signText(mark)) => html`
     <span class="mark ${mark}">${signIcon(mark)}${text}</span>`;
-  return html`<span class="marks">${found.map((mark) => line(mark))}${doubt && line('failed', doubt)}</span>`;
+  return html`<span class="marks">${found.map((mark) => line(mark))}${hiddenProblem && line('failed', hiddenProblem)}</span>`;
 }

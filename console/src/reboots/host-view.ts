@@ -19,12 +19,12 @@ import { actionButtons } from '../actions/action-view.ts';
 import type { Console } from '../console.ts';
 import { fragmentOf, keyAddress, viewAddress } from '../page/address.ts';
 import { outline } from '../page/icons.ts';
-import { tool } from '../page/parts.ts';
+import { toolButton } from '../page/parts.ts';
 import { countText, failureText, momentText, secondsText } from '../page/wording.ts';
 import { hostActions } from './fleet-actions.ts';
 import type { FleetBoard } from './fleet-board.ts';
 import { hostConcern } from './fleet-concerns.ts';
-import { type FleetPicture, symbols } from './fleet-picture.ts';
+import { type FleetViewModel, symbols } from './fleet-picture.ts';
 
 const entriesShown = 12;
 const holdersShown = 10;
@@ -38,7 +38,7 @@ function hostLink(host: HostStatus): TemplateResult {
 }
 
 /** Returns a reason with a link for each host that it names. Names in quotes are those of groups and zones. */
-export function withHostLinks(message: string, { hosts }: FleetPicture): unknown[] {
+export function withHostLinks(message: string, { hosts }: FleetViewModel): unknown[] {
   const words = message.split(/("[^"]*"|[\w-]+(?:\.[\w-]+)*)/);
   // A host's name may equal an ordinary word in the sentence, but hardly if it has a digit, dash or
   // dot.
@@ -55,11 +55,11 @@ export function withHostLinks(message: string, { hosts }: FleetPicture): unknown
 export function hostDetail(
   console: Console,
   fleet: FleetBoard,
-  picture: FleetPicture,
+  picture: FleetViewModel,
   id: string,
 ): TemplateResult {
   const host = picture.hosts.get(id);
-  const close = tool('close', 'Close', () => console.go(viewAddress('fleet')), 'bare');
+  const close = toolButton('close', 'Close', () => console.go(viewAddress('fleet')), 'bare');
   if (host === undefined) {
     return html`
       <div class="title"><h2>${id}</h2>${close}</div>
@@ -77,7 +77,7 @@ export function hostDetail(
       ${signIcon(host.state)}<strong>${signText(host.state)}</strong> for ${secondsText((at - host.since) / 1000)}
     </p>
     ${marksOf(host).map((mark) => html`<p class="standing ${mark}">${signIcon(mark)}${signText(mark)}</p>`)}
-    ${trouble(console, host, at)}
+    ${problemSection(console, host, at)}
     ${host.whyNot === undefined ? nothing : whyNot(console, host, host.whyNot, picture)}
     <div class="actions">${actionButtons(console, hostActions(host))}</div>
     <dl class="pairs">${facts(console, host)}</dl>
@@ -85,7 +85,7 @@ export function hostDetail(
     ${key && html`<p class="details"><a href=${fragmentOf(keyAddress(key, true))}>View record</a></p>`}`;
 }
 
-function trouble(console: Console, host: HostStatus, now: number): TemplateResult | typeof nothing {
+function problemSection(console: Console, host: HostStatus, now: number): TemplateResult | typeof nothing {
   const concern = hostConcern(host, now);
   const departure = firstOf(host.problems, 'left');
   const delay =
@@ -96,12 +96,12 @@ function trouble(console: Console, host: HostStatus, now: number): TemplateResul
   const text = concern?.detail ?? (delay && failureText(delay));
   if (!text) return nothing;
   // For a host whose agent is gone, the advice is the command for the first button.
-  const cure =
+  const remedy =
     isDown(host) && host.isAlive && host.via === 'agent' ? failureText(cureText(host)) : undefined;
   return html`
     <div class="notice ${concern ? 'bad' : ''}">
       <p><strong>${console.shownText(text)}</strong></p>
-      ${cure && html`<p>${cure}</p>`}
+      ${remedy && html`<p>${remedy}</p>`}
     </div>`;
 }
 
@@ -109,7 +109,7 @@ function whyNot(
   console: Console,
   host: HostStatus,
   blocks: readonly Block[],
-  picture: FleetPicture,
+  picture: FleetViewModel,
 ): TemplateResult {
   const reason = (block: Block) => {
     const [{ kind, until }, message] = [block, withoutCure(block)];

@@ -23,7 +23,7 @@ export interface Reboot {
 }
 
 /** Returns the reboot as it appears once its host no longer holds a slot. */
-export function ended(reboot: Reboot): Reboot {
+export function asFinished(reboot: Reboot): Reboot {
   const last = reboot.steps.at(-1);
   if (reboot.end !== undefined || last === undefined) return reboot;
   const steps = reboot.steps.with(-1, { ...last, to: last.from });
@@ -44,7 +44,7 @@ export function rolloutsIn(
     if (kind === 'granted') {
       const reboot = { host, name, from: at, steps: [] };
       const earlier = (rollouts.get(group) ?? []).map((one) =>
-        one.host === host ? ended(one) : one,
+        one.host === host ? asFinished(one) : one,
       );
       const isNew = at - (movedAt.get(group) ?? 0) > rolloutGapMs;
       rollouts.set(group, [...earlier.filter(({ end }) => !isNew || end === undefined), reboot]);

@@ -9,7 +9,7 @@ import {
   type Comparison,
   type Difference,
   inKeyOrder,
-  isOfShape,
+  isShapeChange,
   keyIn,
   overlap,
   planOf,
@@ -20,7 +20,7 @@ import { copyComparison, revertComparison } from '@lockstep/editing/moves';
 import { DocumentFile } from '@lockstep/editing/read';
 import { keyText } from '../page/wording.ts';
 
-export type Job =
+export type BulkOperation =
   | {
       readonly kind: 'copy' | 'rename' | 'import' | 'delete' | 'restore' | 'revert';
       /** A folder, or a key if `exact` is set. For an import, the folder that is proposed. */
@@ -32,7 +32,7 @@ export type Job =
   | { readonly kind: 'undo'; readonly comparison: Comparison };
 
 /** What the user has entered. */
-export interface Choices {
+export interface TransferChoices {
   readonly to: string;
   /** Whether keys that the source does not have are deleted. */
   readonly deletes: boolean;
@@ -47,7 +47,7 @@ export interface Choices {
 }
 
 /** Returns the folder or key that an operation writes to. */
-export function targetOf(job: Job, { to }: Choices): string {
+export function targetOf(job: BulkOperation, { to }: TransferChoices): string {
   const isKey = job.kind !== 'undo' && job.exact === true;
   return isKey || to === '' || to.endsWith('/') ? to : `${to}/`;
 }
@@ -59,8 +59,8 @@ export function targetOf(job: Job, { to }: Choices): string {
  */
 export async function comparisonOf(
   client: Client,
-  job: Job,
-  choices: Choices,
+  job: BulkOperation,
+  choices: TransferChoices,
   note: (text: string) => void,
 ): Promise<Comparison | undefined> {
   if (job.kind === 'undo') return job.comparison;
@@ -71,8 +71,8 @@ export async function comparisonOf(
     note(`${keyText(bytesFromArray(key))} is skipped because it belongs to a running program.`);
   const noteOf = (sentence: string): void =>
     note(`${sentence.charAt(0).toUpperCase()}${sentence.slice(1)}.`);
-  if (kind === 'delete') return deletion(from, leftOut);
-  if (kind === 'restore' || kind === 'revert') return reversal(client, job, choices, noteOf);
+  if (kind === 'delete') return deleteComparison(from, leftOut);
+  if (kind === 'restore' || kind === 'revert') return reversalComparison(client, job, choices, noteOf);
   if (kind === 'import') {
     if (text.trim() === '') return undefined;
     const file = new DocumentFile(bytesOfText(text), format, to);
@@ -94,10 +94,10 @@ export async function comparisonOf(
 }
 
 /** Compares as `lockstep revert` does with `--at` or `--change`. A restore leaves schemas alone. */
-async function reversal(
+async function reversalComparison(
   client: Client,
-  { kind, from, exact, revision }: Exclude<Job, { kind: 'undo' }>,
-  { time, revision: chosen, isPartial }: Pick<Choices, 'time' | 'revision' | 'isPartial'>,
+  { kind, from, exact, revision }: Exclude<BulkOperation, { kind: 'undo' }>,
+  { time, revision: chosen, isPartial }: Pick<TransferChoices, 'time' | 'revision' | 'isPartial'>,
   note: (sentence: string) => void,
 ): Promise<Comparison | undefined> {
   const until = kind === 'revert' ? revision : undefined;
@@ -113,22 +113,22 @@ async function reversal(
 }
 
 /** Returns false if a restore certainly changes only values, and not the types that their document has for them. */
-export async function mayRetype(
+export async function mayChangeTypes(
   client: Client,
-  job: Exclude<Job, { kind: 'undo' }>,
+  job: Exclude<BulkOperation, { kind: 'undo' }>,
 ): Promise<boolean> {
   try {
-    const comparison = await reversal(client, job, { time: undefined, isPartial: false }, () => {});
+    const comparison = await reversalComparison(client, job, { time: undefined, isPartial: false }, () => {});
     return (
       comparison === undefined ||
-      (await planOf(client, comparison, () => {})).changes.some(isOfShape)
+      (await planOf(client, comparison, () => {})).changes.some(isShapeChange)
     );
   } catch {
     return true;
   }
 }
 
-function deletion(prefix: string, leftOut: (key: Uint8Array) => void): Comparison {
+function deleteComparison(prefix: string, leftOut: (key: Uint8Array) => void): Comparison {
   return {
     selectors: [{ prefix }],
     target: { async *pairs() {}, values: async () => [] },
@@ -140,7 +140,7 @@ function deletion(prefix: string, leftOut: (key: Uint8Array) => void): Compariso
 }
 
 /** Compares the keys that were written with what they were before these revisions. Other keys stay as they are. */
-export function undoing(
+export function undoComparison(
   client: Client,
   { selectors }: Comparison,
   written: readonly Change[],
@@ -165,7 +165,7 @@ export function undoing(
       const key = keyIn(one);
       if (!keys.has(bytesFromArray(key))) return false;
       // The dialog does not list shapes, and the old shape lacks the types of later values.
-      if (isOfShape({ key }) && one.current && !revisions.includes(one.current.modRevision))
+      if (isShapeChange({ key }) && one.current && !revisions.includes(one.current.modRevision))
         throw new Error(
           'this document has been modified since your change; undo it from Recent changes instead',
         );

@@ -4,7 +4,7 @@ import {
   bytesFromText,
   emptyBytes,
 } from '@lockstep/client/protocol';
-import { type Difference, isOfShape, keyIn, listed, summary } from '@lockstep/editing';
+import { type Difference, isShapeChange, keyIn, shortList, summary } from '@lockstep/editing';
 import type { DocumentFormat } from '@lockstep/editing/formats';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
@@ -12,17 +12,17 @@ import { live } from 'lit-html/directives/live.js';
 import type { Console } from '../console.ts';
 import { parentOf } from '../page/address.ts';
 import { icon } from '../page/icons.ts';
-import { checkbox, choice, clusterTag, fault, tool, typedIn, withEnd } from '../page/parts.ts';
+import { checkbox, choice, clusterTag, fault, toolButton, inputValueOf, truncateStart } from '../page/parts.ts';
 import { countOf, countText, failureText, keyText, momentText } from '../page/wording.ts';
 import { isSecretName } from '../values/secrets.ts';
 import { differenceBox } from '../values/value-view.ts';
 import { scopeOfChange } from './change-scope.ts';
-import type { Job } from './comparisons.ts';
+import type { BulkOperation } from './comparisons.ts';
 import { Export, type ExportedFile } from './export.ts';
-import { lastMoments, type Moment } from './moments.ts';
+import { lastRestorePoints, type RestorePoint } from './moments.ts';
 import { type Plan, Transfer } from './transfer.ts';
 
-export { mayRetype } from './comparisons.ts';
+export { mayChangeTypes } from './comparisons.ts';
 
 const formatLabels: Readonly<Record<DocumentFormat, string>> = {
   json: 'JSON',
@@ -32,12 +32,12 @@ const formatLabels: Readonly<Record<DocumentFormat, string>> = {
 const formatField = { name: 'format', legend: 'Format' };
 const previewCharactersMax = 50_000;
 
-export function showTransfer(console: Console, job: Job): void {
+export function showTransfer(console: Console, job: BulkOperation): void {
   const transfer = new Transfer(console.client, job, console.changed);
-  let moments: readonly Moment[] = [];
+  let moments: readonly RestorePoint[] = [];
   if (job.kind === 'restore' && !job.exact) {
     // Without them, the user can still enter a time.
-    lastMoments(console.client, job.from).then(
+    lastRestorePoints(console.client, job.from).then(
       (found) => {
         moments = found;
         console.changed();
@@ -74,7 +74,7 @@ export function showExport(console: Console, folder: string): void {
   });
 }
 
-const verbs = {
+const actionLabels = {
   copy: 'Copy',
   rename: 'Rename',
   import: 'Import',
@@ -84,11 +84,11 @@ const verbs = {
   undo: 'Undo',
 };
 
-function verbOf(job: Job): string {
-  return job.kind === 'copy' && job.exact ? 'Duplicate' : verbs[job.kind];
+function actionLabelOf(job: BulkOperation): string {
+  return job.kind === 'copy' && job.exact ? 'Duplicate' : actionLabels[job.kind];
 }
 
-function subjectOf(job: Job): unknown {
+function subjectOf(job: BulkOperation): unknown {
   if (job.kind === 'undo') return 'the last change';
   if (job.kind === 'import') return 'a file';
   const name = job.from === '' ? 'all keys' : html`<code>${job.from}</code>`;
@@ -98,7 +98,7 @@ function subjectOf(job: Job): unknown {
 function transferContent(
   console: Console,
   transfer: Transfer,
-  moments: readonly Moment[],
+  moments: readonly RestorePoint[],
 ): TemplateResult {
   const { job, plan, state } = transfer;
   const { showsSecrets } = console.keys;
@@ -111,7 +111,7 @@ function transferContent(
         ? 'Choose a time.'
         : 'Enter the new name.';
   return html`
-    <h2 id="dialog-title">${verbOf(job)} ${subjectOf(job)}${clusterTag()}</h2>
+    <h2 id="dialog-title">${actionLabelOf(job)} ${subjectOf(job)}${clusterTag()}</h2>
     ${job.kind === 'restore' && !job.exact ? timeFields(console, transfer, moments) : job.kind === 'undo' ? nothing : fields(transfer, job, showsSecrets)}
     <div class="plan ${state}" tabindex="0" role="group" aria-label="Differences">
       ${plan ? guard([plan, showsSecrets], () => planList(plan, (key) => (showsSecrets ? undefined : secretKeyOf(job, key)))) : html`<p class="empty">${state === 'idle' && transfer.fault === undefined ? `${waiting} You can review the changes here before anything is written.` : nothing}</p>`}
@@ -122,14 +122,14 @@ function transferContent(
       <div class="actions">
         <button ?disabled=${state === 'writing'} @click=${() => console.showDialog(undefined)}>Cancel</button>
         <button class=${isDestructive ? 'primary danger' : 'primary'} ?disabled=${!transfer.canWrite}
-          @click=${() => write(console, transfer)}>${state === 'writing' ? 'Writing…' : verbOf(job)}</button>
+          @click=${() => write(console, transfer)}>${state === 'writing' ? 'Writing…' : actionLabelOf(job)}</button>
       </div>
     </div>`;
 }
 
 function fields(
   transfer: Transfer,
-  { kind, exact }: Exclude<Job, { kind: 'undo' }>,
+  { kind, exact }: Exclude<BulkOperation, { kind: 'undo' }>,
   showsSecrets: boolean,
 ): TemplateResult | typeof nothing {
   if (kind === 'delete' || kind === 'revert' || kind === 'restore') return nothing;
@@ -148,7 +148,7 @@ function fields(
     <p class="field">
       <label for="target">${label}</label>
       <input id="target" class="mono" type="text" autocomplete="off" autocapitalize="off" spellcheck="false" .value=${to}
-        @focus=${{ handleEvent: atEnd, once: true }} @input=${(event: Event) => transfer.choose({ to: typedIn(event) })}>
+        @focus=${{ handleEvent: atEnd, once: true }} @input=${(event: Event) => transfer.choose({ to: inputValueOf(event) })}>
     </p>
     ${kind === 'rename' || exact ? nothing : checkbox(`Delete keys that are not in ${source}`, deletes, (checked) => transfer.choose({ deletes: checked }))}`;
 }
@@ -156,12 +156,12 @@ function fields(
 function timeFields(
   { now }: Console,
   transfer: Transfer,
-  moments: readonly Moment[],
+  moments: readonly RestorePoint[],
 ): TemplateResult {
   const { time, revision, isPartial } = transfer.choices;
   const typed = (event: Event) =>
-    transfer.choose({ time: new Date(typedIn(event)).getTime() || undefined, revision: undefined });
-  const option = ({ time: changedAt, revision: first, what }: Moment) => {
+    transfer.choose({ time: new Date(inputValueOf(event)).getTime() || undefined, revision: undefined });
+  const option = ({ time: changedAt, revision: first, what }: RestorePoint) => {
     // Write timestamps have one-second resolution, if the store has them at all.
     const before =
       changedAt === undefined
@@ -198,9 +198,9 @@ function fileFields(transfer: Transfer, showsSecrets: boolean): TemplateResult {
   const content =
     transfer.hidesText && !showsSecrets
       ? html`<div class="bar"><p class="quiet">The file is hidden because it contains secrets.</p>
-          ${tool('eye', 'Show the file', () => transfer.showText())}</div>`
+          ${toolButton('eye', 'Show the file', () => transfer.showText())}</div>`
       : html`<textarea class="box" rows="5" aria-label="File contents" placeholder="or paste its contents here" spellcheck="false"
-          autocapitalize="off" .value=${text} @input=${(event: Event) => transfer.choose({ text: typedIn(event) })}></textarea>`;
+          autocapitalize="off" .value=${text} @input=${(event: Event) => transfer.choose({ text: inputValueOf(event) })}></textarea>`;
   return html`
     <div class="bar">
       <label class="button">${icon('import')}Choose a file<input class="hidden" type="file" @change=${chosen}></label>
@@ -222,16 +222,16 @@ function summaryOf(plan: Plan): string {
  * Returns the key whose name decides whether a value is masked. A secret stays masked when copied
  * to a harmless name.
  */
-function secretKeyOf(job: Job, key: ByteString): ByteString {
+function secretKeyOf(job: BulkOperation, key: ByteString): ByteString {
   return 'from' in job && isSecretName(job.from) ? (job.from as ByteString) : key;
 }
 
 type HiddenKey = (key: ByteString) => ByteString | undefined;
 
 function planList({ shown, changes, retyped, notes }: Plan, hiddenKey: HiddenKey): TemplateResult {
-  const rest = changes.filter((change) => !isOfShape(change)).length - shown.length;
+  const rest = changes.filter((change) => !isShapeChange(change)).length - shown.length;
   return html`
-    ${notes.length === 0 ? nothing : html`<p class="notice">${listed(notes, ' ')}</p>`}
+    ${notes.length === 0 ? nothing : html`<p class="notice">${shortList(notes, ' ')}</p>`}
     ${changes.length === 0 ? html`<p class="empty">There is nothing to write.</p>` : nothing}
     <ul>
       ${shown.map((one) => planItem(one, hiddenKey))}
@@ -247,7 +247,7 @@ function planItem(difference: Difference, hiddenKey: HiddenKey): TemplateResult 
   return html`
     <li>
       <span class="tag ${{ add: 'good', change: 'warn', delete: 'bad' }[type]}">${type}</span>
-      <span class="name" title=${name}>${withEnd(name)}</span>
+      <span class="name" title=${name}>${truncateStart(name)}</span>
       ${differenceBox(current && bytesFromArray(current.valueBytes), target && bytesFromArray(target.value), { hiddenKey: hiddenKey(key) })}
     </li>`;
 }
@@ -280,7 +280,7 @@ function exportContent(console: Console, exported: Export): TemplateResult {
   const content = isHidden
     ? html`<div class="plan"><div class="empty">
         <p>The file is hidden because it contains secrets in ${countOf(exported.secrets, 'value')}.</p>
-        <p>${tool('eye', 'Show the file', () => set({ showsSecrets: true }))}</p>
+        <p>${toolButton('eye', 'Show the file', () => set({ showsSecrets: true }))}</p>
       </div></div>`
     : html`<pre class="plan file" tabindex="0" role="group" aria-label="File contents">${file?.text.slice(0, previewCharactersMax)}</pre>`;
   const problems = [file?.problems ?? [], file?.doubt ?? []]
@@ -293,7 +293,7 @@ function exportContent(console: Console, exported: Export): TemplateResult {
       ${format === 'env' ? checkbox('Write db/host as DB_HOST', upcase, (checked) => set({ upcase: checked })) : nothing}
     </div>
     ${content}
-    ${fault('dialog-fault', exported.fault ?? (problems.length === 0 ? undefined : listed(problems, '\n')))}
+    ${fault('dialog-fault', exported.fault ?? (problems.length === 0 ? undefined : shortList(problems, '\n')))}
     <div class="bar">
       <p id="summary" role="status">${file?.name}${(file?.text.length ?? 0) > previewCharactersMax ? ' (preview truncated)' : nothing}</p>
       <div class="actions">

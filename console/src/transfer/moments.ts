@@ -4,10 +4,10 @@ import { isInternal } from '../keys/key-index.ts';
 import { bytesOf, countOf, keyText } from '../page/wording.ts';
 
 const changesRead = 1_000;
-const momentsMax = 4;
+const pointsMax = 4;
 
 /** A second in which a folder's keys changed, or a revision if the store has no timestamps. */
-export interface Moment {
+export interface RestorePoint {
   /** Milliseconds since the Unix epoch. */
   readonly time: number | undefined;
   /** The revision of the first change. */
@@ -17,7 +17,7 @@ export interface Moment {
 }
 
 /** Returns the latest restore points, newest first. @throws any read error. */
-export async function lastMoments(client: Client, prefix: string): Promise<Moment[]> {
+export async function lastRestorePoints(client: Client, prefix: string): Promise<RestorePoint[]> {
   const options = { limit: changesRead, keysOnly: true };
   const { events, more } = await new KeyHistory(client).changes({ prefix }, options);
   const byMoment = new Map<string, typeof events>();
@@ -27,7 +27,7 @@ export async function lastMoments(client: Client, prefix: string): Promise<Momen
     const moment = event.kv.writtenAt?.toISOString() ?? String(event.revision);
     byMoment.set(moment, [...(byMoment.get(moment) ?? []), event]);
   }
-  return [...byMoment.values()].slice(0, momentsMax).map((changes) => {
+  return [...byMoment.values()].slice(0, pointsMax).map((changes) => {
     const keys = [
       ...new Set(changes.map(({ kv }) => keyText(bytesOf(kv.wireKey)).slice(prefix.length))),
     ];
@@ -35,11 +35,11 @@ export async function lastMoments(client: Client, prefix: string): Promise<Momen
     const isCut = more && changes.at(-1) === events.at(-1);
     const subject =
       keys.length === 1 ? keys[0] : `${isCut ? 'at least ' : ''}${countOf(keys.length, 'key')}`;
-    const verb = changes.every(({ type }) => type === 'delete') ? 'deleted' : 'written';
+    const changeKind = changes.every(({ type }) => type === 'delete') ? 'deleted' : 'written';
     return {
       time: changes[0]?.kv.writtenAt?.getTime(),
       revision: changes.at(-1)?.revision ?? 0,
-      what: `${subject} ${verb}${authors.length === 0 ? '' : ` by ${authors.join(', ')}`}`,
+      what: `${subject} ${changeKind}${authors.length === 0 ? '' : ` by ${authors.join(', ')}`}`,
     };
   });
 }

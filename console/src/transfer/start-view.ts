@@ -4,11 +4,11 @@ import type { Console } from '../console.ts';
 import { type OpenKey, valueIn } from '../editor/open-key.ts';
 import type { LoggedEvent } from '../history/event-log.ts';
 import { OnDemand } from '../page/on-demand.ts';
-import type { Job } from './comparisons.ts';
+import type { BulkOperation } from './comparisons.ts';
 
 export const transferDialogs = new OnDemand(() => import('./dialog-view.ts'));
 
-export function startTransfer(console: Console, job: Job): void {
+export function startTransfer(console: Console, job: BulkOperation): void {
   console.attempt(async () => (await transferDialogs.load()).showTransfer(console, job));
 }
 
@@ -29,7 +29,7 @@ export function startRestore(console: Console, open: OpenKey, version: KeyValue)
     if (from !== undefined && (seen ?? version).lease === noLease) {
       const dialogs = await transferDialogs.load();
       const job = { kind: 'restore', from, exact: true, revision: version.modRevision } as const;
-      if (await dialogs.mayRetype(console.client, job)) return dialogs.showTransfer(console, job);
+      if (await dialogs.mayChangeTypes(console.client, job)) return dialogs.showTransfer(console, job);
     }
     console.writer.start({ key: open.key, seen, value: valueIn(version), outcome: 'was restored' });
   });

@@ -4,7 +4,7 @@ import {
   type Comparison,
   type Difference,
   GuardedWrite,
-  isOfShape,
+  isShapeChange,
   type Plan as KeyPlan,
   planOf,
 } from '@lockstep/editing';
@@ -13,29 +13,29 @@ import { ForgottenError } from '@lockstep/editing/moves';
 import { textOfFile } from '@lockstep/editing/read';
 import { bytesText, countOf, countText, failureText } from '../page/wording.ts';
 import { maskedText } from '../values/secrets.ts';
-import { type Choices, comparisonOf, type Job, targetOf, undoing } from './comparisons.ts';
+import { type TransferChoices, comparisonOf, type BulkOperation, targetOf, undoComparison } from './comparisons.ts';
 import { fileBytesMax } from './export.ts';
 
 /** Values are kept in memory for only this many differences. */
 const shownMax = 200;
-const typingMs = 250;
+const debounceMs = 250;
 
 export interface Plan extends KeyPlan {
   readonly shown: readonly Difference[];
   readonly notes: readonly string[];
 }
 
-export interface Outcome {
+export interface TransferResult {
   readonly count: number;
   readonly undo: Comparison;
 }
 
 /** A copy, rename, import, deletion, restore or undo of many keys. It shows the differences first, and writes only those. */
 export class Transfer {
-  readonly job: Job;
+  readonly job: BulkOperation;
   readonly #client: Client;
   readonly #changed: () => void;
-  #choices: Choices;
+  #choices: TransferChoices;
   #plan: Plan | undefined;
   #state: 'idle' | 'comparing' | 'writing' = 'idle';
   #fault: string | undefined;
@@ -43,7 +43,7 @@ export class Transfer {
   #hidesText = false;
   #stop = new AbortController();
 
-  constructor(client: Client, job: Job, changed: () => void) {
+  constructor(client: Client, job: BulkOperation, changed: () => void) {
     this.job = job;
     this.#client = client;
     this.#changed = changed;
@@ -60,7 +60,7 @@ export class Transfer {
     this.compare();
   }
 
-  get choices(): Choices {
+  get choices(): TransferChoices {
     return this.#choices;
   }
 
@@ -100,10 +100,10 @@ export class Transfer {
     this.#changed();
   }
 
-  choose(choices: Partial<Choices>): void {
+  choose(choices: Partial<TransferChoices>): void {
     if (this.#state === 'writing') return;
     this.#choices = { ...this.#choices, ...choices };
-    this.compare(typingMs);
+    this.compare(debounceMs);
   }
 
   /** Takes the text and the format from a file. Never rejects. */
@@ -144,7 +144,7 @@ export class Transfer {
   }
 
   /** Writes the plan. After a failure, it returns undefined and shows what is left. Never rejects. */
-  async write(): Promise<Outcome | undefined> {
+  async write(): Promise<TransferResult | undefined> {
     if (this.#plan === undefined || !this.canWrite) return undefined;
     const { changes, comparison } = this.#plan;
     this.#state = 'writing';
@@ -153,11 +153,11 @@ export class Transfer {
     try {
       await writing.run();
       const count =
-        changes.filter((change) => !isOfShape(change)).length +
+        changes.filter((change) => !isShapeChange(change)).length +
         this.#plan.retyped.filter(({ keepsText }) => keepsText).length;
       return {
         count,
-        undo: undoing(this.#client, comparison, changes, writing.revisions),
+        undo: undoComparison(this.#client, comparison, changes, writing.revisions),
       };
     } catch (error) {
       const count = writing.written;

@@ -6,7 +6,7 @@ export const lineBreak = /\r\n|\r|\n/g;
 const editsMax = 2_000;
 
 /** Returns a text as a text field returns it: with "\n" for every line break. */
-export function asInField(text: string): string {
+export function normalizeLineBreaks(text: string): string {
   return text.replace(lineBreak, '\n');
 }
 

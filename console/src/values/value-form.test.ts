@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { type ByteString, bytesFromArray, bytesFromText } from '@lockstep/client/protocol';
 import fc from 'fast-check';
 import { compactJson, indentJson } from './json-layout.ts';
-import { asInField } from './line-breaks.ts';
+import { normalizeLineBreaks } from './line-breaks.ts';
 import { bestForm, formLabels, parse, show, type ValueForm } from './value-form.ts';
 
 const bytes = (text: string): ByteString => bytesFromText(text) ?? assert.fail();
@@ -72,7 +72,7 @@ test('parse() returns an error message for invalid input', () => {
 test('a value that goes through a text field unchanged keeps its line breaks', () => {
   const text = fc.string({ unit: fc.constantFrom('a', 'b', '\r', '\n', '\r\n') });
   const property = fc.property(text, (value) => {
-    assert.deepEqual(parse(asInField(value), 'text', bytes(value)), { bytes: value });
+    assert.deepEqual(parse(normalizeLineBreaks(value), 'text', bytes(value)), { bytes: value });
   });
   fc.assert(property, { seed: 1 });
 });

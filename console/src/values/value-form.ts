@@ -19,10 +19,10 @@ export const formLabels: Readonly<Record<ValueForm, string>> = {
 };
 
 /** The value as text, or an error message if it cannot be displayed in this format. */
-export type Shown = { readonly text: string } | { readonly fault: string };
+export type FormatResult = { readonly text: string } | { readonly fault: string };
 
 /** The parsed bytes, or an error message for invalid input. */
-export type Typed = { readonly bytes: ByteString } | { readonly fault: string };
+export type ParseResult = { readonly bytes: ByteString } | { readonly fault: string };
 
 export function bestForm(bytes: ByteString): ValueForm {
   const text = textFromBytes(bytes);
@@ -30,7 +30,7 @@ export function bestForm(bytes: ByteString): ValueForm {
   return /^\s*[[{]/.test(text) && isJson(text) ? 'json' : 'text';
 }
 
-export function show(bytes: ByteString, form: ValueForm): Shown {
+export function show(bytes: ByteString, form: ValueForm): FormatResult {
   if (form === 'hex') return { text: hexOf(bytes) };
   if (form === 'base64') return { text: btoa(bytes) };
   const text = textFromBytes(bytes);
@@ -46,7 +46,7 @@ export function show(bytes: ByteString, form: ValueForm): Shown {
  * @param model the original value. The result keeps its line breaks, and single-line JSON stays on
  * one line.
  */
-export function parse(typed: string, form: ValueForm, model: ByteString | undefined): Typed {
+export function parse(typed: string, form: ValueForm, model: ByteString | undefined): ParseResult {
   if (form === 'hex') return parseHex(typed);
   if (form === 'base64') return parseBase64(typed);
   const old = (model && textFromBytes(model)) ?? '';
@@ -62,14 +62,14 @@ function isOneLine(text: string): boolean {
   return !/[\r\n]/.test(text.trim());
 }
 
-function parseText(typed: string): Typed {
+function parseText(typed: string): ParseResult {
   const bytes = bytesFromText(typed);
   return bytes === undefined
     ? { fault: 'This text contains an invalid Unicode character.' }
     : { bytes };
 }
 
-function parseHex(typed: string): Typed {
+function parseHex(typed: string): ParseResult {
   const digits = typed.replace(/\s+/g, '');
   const wrong = /[^0-9a-f]/i.exec(digits);
   if (wrong !== null) return { fault: `"${wrong[0]}" is not a hexadecimal digit.` };
@@ -80,7 +80,7 @@ function parseHex(typed: string): Typed {
   return { bytes: bytesFromArray(Uint8Array.from(pairs, (pair) => Number.parseInt(pair, 16))) };
 }
 
-function parseBase64(typed: string): Typed {
+function parseBase64(typed: string): ParseResult {
   const base64 = typed.replace(/\s+/g, '');
   const bytes = bytesFromWire({ base64 });
   const fault =

@@ -46,13 +46,13 @@ function coloured(json: string): unknown[] {
 }
 
 /** Returns true for a string that looks like another type, such as `false` or `1.10`. */
-export function isDisguisedText({ wireValue }: KeyValue, type: string | undefined): boolean {
+export function isAmbiguousString({ wireValue }: KeyValue, type: string | undefined): boolean {
   return type === 'text' && typeof wireValue === 'string' && typeOf(valueIn(wireValue)) !== 'text';
 }
 
 /** The string "false" gets no toggle, because a program would treat it as truthy. */
 export function hasSwitch(kv: KeyValue, type: string | undefined): boolean {
-  return flagOf(kv) !== undefined && !isDisguisedText(kv, type);
+  return flagOf(kv) !== undefined && !isAmbiguousString(kv, type);
 }
 
 export function typeTag(type: string | undefined): TemplateResult | typeof nothing {

@@ -57,10 +57,10 @@ export class AppHost implements Host {
     agentCheck.setDrained(true);
     const end = performance.now() + drainMsMax;
     // The second poll happens after the proxy has read the response.
-    for (let idleLooks = 0; idleLooks < 2; await sleep(healthEveryMs / 2)) {
+    for (let idlePolls = 0; idlePolls < 2; await sleep(healthEveryMs / 2)) {
       if (signal.aborted || performance.now() > end)
         return { isDone: false, why: 'the proxy is still sending requests' };
-      idleLooks = agentCheck.informed.length > 0 && app.isIdle ? idleLooks + 1 : 0;
+      idlePolls = agentCheck.informed.length > 0 && app.isIdle ? idlePolls + 1 : 0;
     }
     app.served = 0;
     return { isDone: true };

@@ -5,7 +5,7 @@ import { readyPath, viaHeader } from './app.ts';
 import { get } from './http-get.ts';
 import type { Ports } from './machine-messages.ts';
 import { Outages } from './outages.ts';
-import { goodAnswersMin, healthEveryMs, healthMsMax } from './plan.ts';
+import { passedChecksMin, healthEveryMs, healthMsMax } from './plan.ts';
 
 interface Backend {
   /** Undefined before the first start of the host. */
@@ -94,7 +94,7 @@ export class GroupProxy {
         ports !== undefined && !backend.isDrained && (await isReady(ports.app, signal));
       backend.goodAnswers = isGood ? backend.goodAnswers + 1 : 0;
       backend.isInRotation =
-        isGood && (backend.isInRotation || backend.goodAnswers >= goodAnswersMin);
+        isGood && (backend.isInRotation || backend.goodAnswers >= passedChecksMin);
       this.outages.set(host, !backend.isInRotation);
       await sleep(healthEveryMs, undefined, { signal }).catch(() => {});
     }

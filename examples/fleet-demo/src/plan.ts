@@ -60,4 +60,4 @@ export const healthEveryMs = 200;
 /** The timeout of a health check. */
 export const healthMsMax = 3_000;
 /** The number of consecutive successful health checks after which a host is in rotation again. */
-export const goodAnswersMin = 2;
+export const passedChecksMin = 2;

@@ -32,14 +32,14 @@ function screenAfter(text: string): string[] {
     if (at % 2 === 1) lines.splice(-Number(part));
     else lines.push(...part.split('\n').slice(0, -1));
   });
-  return lines.flatMap(wrapped).slice(-rows);
+  return lines.flatMap(wrapLine).slice(-rows);
 }
 
 /** Lines with colours belong to the live view, which is narrower than the screen. */
-function wrapped(line: string): string[] {
+function wrapLine(line: string): string[] {
   if (line.length <= columns || line.includes('\u001b')) return [line];
   const end = line.lastIndexOf(' ', columns) + 1 || columns;
-  return [line.slice(0, end).trimEnd(), ...wrapped(line.slice(end))];
+  return [line.slice(0, end).trimEnd(), ...wrapLine(line.slice(end))];
 }
 
 export function spansOf(outputs: readonly Output[]): Span[] {

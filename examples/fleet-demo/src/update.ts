@@ -81,7 +81,7 @@ export function doneWith({ version }: Update, { hosts }: FleetStatus): number {
 
 /** Returns whether a good update has reached all hosts, or a bad one is blocked. */
 export function hasEnded(update: Update, status: FleetStatus, demo: Demo): boolean {
-  return update.isBad ? isStopped(status) : isComplete(update, status, demo);
+  return update.isBad ? isHalted(status) : isComplete(update, status, demo);
 }
 
 function isComplete(update: Update, status: FleetStatus, demo: Demo): boolean {
@@ -92,7 +92,7 @@ function isComplete(update: Update, status: FleetStatus, demo: Demo): boolean {
  * Returns whether a host has failed, none is rebooting, and all waiting hosts are held by a halt or
  * a block.
  */
-function isStopped({ hosts }: FleetStatus): boolean {
+function isHalted({ hosts }: FleetStatus): boolean {
   const isHeld = hosts.every(
     ({ state, whyNot = [] }) =>
       state !== 'waiting' ||

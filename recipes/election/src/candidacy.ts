@@ -16,7 +16,7 @@ import {
   waitsBehind,
 } from '@lockstep/locks/internal';
 import { type CandidateRecord, encodeRecord } from './candidate.ts';
-import { isToLead, readCandidates } from './candidate-queue.ts';
+import { mayLead, readCandidates } from './candidate-queue.ts';
 import type { ElectionKeys } from './keys.ts';
 
 export interface Proposal
@@ -61,7 +61,7 @@ export async function waitUntilElected(
     await entry.waitForTurn({ signal, onQueued });
     const queue = await readCandidates(client, keys, call);
     if (queue.candidates[0]?.id !== entry.id) throw entryGone(entry.key);
-    if (isToLead(queue)) break;
+    if (mayLead(queue)) break;
     entry = await enqueue(
       session,
       rulesOf(keys, proposal, { ...waiting, firstToken }),

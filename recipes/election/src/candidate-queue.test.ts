@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { KeyValue } from '@lockstep/client';
 import fc from 'fast-check';
 import type { Candidate } from './candidate.ts';
-import { type CandidateQueue, isToLead } from './candidate-queue.ts';
+import { type CandidateQueue, mayLead } from './candidate-queue.ts';
 
 interface Sketch {
   readonly id: string;
@@ -40,7 +40,7 @@ function elect({ candidates, successor }: CandidateQueue): {
   for (let moves = 0; moves <= 10 * candidates.length; moves++) {
     const [first, ...others] = line;
     assert.ok(first !== undefined);
-    if (isToLead({ candidates: line, successor })) return { id: first.id, moves };
+    if (mayLead({ candidates: line, successor })) return { id: first.id, moves };
     const { id, record } = first;
     const sketch = { id, priority: record?.priority ?? 0, isForeign: false };
     line = [...others, candidate(sketch, token++, record?.firstToken ?? first.kv.createRevision)];

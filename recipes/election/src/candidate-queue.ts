@@ -5,7 +5,7 @@ import {
   type CandidateRecord,
   type ElectionCandidate,
   recordIn,
-  shown,
+  publicCandidate,
 } from './candidate.ts';
 import type { ElectionKeys } from './keys.ts';
 
@@ -48,7 +48,7 @@ export interface ElectionState {
 }
 
 export function electionStateOf({ candidates }: CandidateQueue): ElectionState {
-  const all = candidates.map((candidate, at) => shown(candidate, at === 0));
+  const all = candidates.map((candidate, at) => publicCandidate(candidate, at === 0));
   return {
     leader: all.find(({ inOffice }) => inOffice),
     waiting: all.filter(({ inOffice }) => !inOffice),
@@ -70,7 +70,7 @@ export function candidateIn(
  * This is a strict order, so candidates cannot rotate forever. Anyone behind a third-party
  * candidate is ignored, because that candidate leads as soon as it reaches the front.
  */
-export function isToLead({ candidates, successor }: CandidateQueue): boolean {
+export function mayLead({ candidates, successor }: CandidateQueue): boolean {
   const [first, ...others] = candidates;
   // A candidate without a record already leads; see `isInOffice`.
   if (first?.record === undefined) return true;

@@ -78,7 +78,7 @@ export function isInOffice({ record }: Candidate): boolean {
   return record === undefined || record.inOffice;
 }
 
-export function shown(candidate: Candidate, isFirst: boolean): ElectionCandidate {
+export function publicCandidate(candidate: Candidate, isFirst: boolean): ElectionCandidate {
   const { kv, record } = candidate;
   return {
     key: kv.key,

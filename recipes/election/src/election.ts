@@ -40,7 +40,7 @@ import {
   type ElectionCandidate,
   isInOffice,
   recordIn,
-  shown,
+  publicCandidate,
 } from './candidate.ts';
 import {
   candidateIn,
@@ -49,7 +49,7 @@ import {
   readCandidates,
 } from './candidate-queue.ts';
 import { ElectionKeys } from './keys.ts';
-import { Latest } from './latest.ts';
+import { LatestValue } from './latest.ts';
 import { Leader } from './leader.ts';
 import {
   type LeaderCallbacks,
@@ -340,7 +340,7 @@ export class Election<Value = string> {
   ): AsyncGenerator<Leader<Value> | undefined, void, undefined> {
     this.#client.closing.throwIfAborted();
     checkedValues('election.observe()', options, campaignRules);
-    const latest = new Latest<Leader<Value> | undefined>(Leader.isSame);
+    const latest = new LatestValue<Leader<Value> | undefined>(Leader.isSame);
     const over = new AbortController();
     const end = (): void => over.abort(options.signal?.reason);
     if (options.signal?.aborted === true) end();
@@ -368,7 +368,7 @@ export class Election<Value = string> {
   /** Returns the leader and the waiting candidates, in queue order. */
   async candidates(call: CallOptions = {}): Promise<readonly ElectionCandidate[]> {
     const { candidates } = await readCandidates(this.#client, this.#keys, call);
-    return candidates.map((candidate, at) => shown(candidate, at === 0));
+    return candidates.map((candidate, at) => publicCandidate(candidate, at === 0));
   }
 
   #proposed(): Bytes {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Latest } from './latest.ts';
+import { LatestValue } from './latest.ts';
 
 test('take returns the latest value, and never the same value twice in a row', async () => {
-  const latest = new Latest<number>(Object.is);
+  const latest = new LatestValue<number>(Object.is);
   latest.set(1);
   latest.set(2);
   assert.equal(await latest.take(), 2);
@@ -17,7 +17,7 @@ test('take returns the latest value, and never the same value twice in a row', a
 });
 
 test('take rejects after fail, even if a value is available', async () => {
-  const latest = new Latest<number>(Object.is);
+  const latest = new LatestValue<number>(Object.is);
   const waiting = latest.take();
   const why = new Error('over');
   latest.fail(why);

@@ -1,5 +1,5 @@
 /** A queue that only keeps the latest value, for slow readers. */
-export class Latest<Value> {
+export class LatestValue<Value> {
   readonly #isSame: (one: Value, other: Value) => boolean;
   #taken: { readonly value: Value } | undefined;
   #next: { readonly value: Value } | undefined;

@@ -86,7 +86,7 @@ export interface RunOptions extends Pick<RestartOption, 'restart'> {
 const backoffMsBase = 200;
 const backoffMsMax = 10_000;
 /** Maximum random delay after a loss, so that not all clients campaign at the same time after an outage. */
-const spreadMs = 500;
+const jitterMs = 500;
 /** A task that ends sooner has probably started something and returned. */
 const shortTermMs = 1_000;
 /** Losing this many short terms in a row indicates that something is wrong. */
@@ -115,7 +115,7 @@ export async function runTerms<Value>(
   let failures = 0;
   let taskFailures = 0;
   let shortLosses = 0;
-  const rights = new RightsGap(clock);
+  const permissions = new RightsGap(clock);
   while (!isStopped()) {
     // Don't return yet: the code after `run` may close resources that the shutdown's first step
     // still needs.
@@ -123,16 +123,16 @@ export async function runTerms<Value>(
     let term: Term<Value>;
     try {
       term = await new LinkedController(signal, stopping).during((end) =>
-        campaign({ signal: end, onQueued: () => rights.permitted() }),
+        campaign({ signal: end, onQueued: () => permissions.permitted() }),
       );
     } catch (error) {
       if (isStopped() || stopping.aborted) continue;
-      if (restart === 'never' || isFinal(error, rights)) throw error;
+      if (restart === 'never' || isFinal(error, permissions)) throw error;
       onError(error);
       await pauseUpTo(backoffMs(failures++, backoffMsBase, backoffMsMax));
       continue;
     }
-    rights.permitted();
+    permissions.permitted();
     failures = 0;
     const startedMs = clock.now();
     const { wasLost, reason, outcome, onlyStopped, metOutage } = await serve(
@@ -163,7 +163,7 @@ export async function runTerms<Value>(
     if (failed) onError(outcome.error);
     shortLosses = wasLost && clock.now() - startedMs < shortTermMs ? shortLosses + 1 : 0;
     if (shortLosses === shortLossesMax) onError(shortLossesError(reason));
-    await pauseUpTo(spreadMs);
+    await pauseUpTo(jitterMs);
   }
 }
 
@@ -224,7 +224,7 @@ function warnOfShortTerm(): void {
   );
 }
 
-interface Served {
+interface TermOutcome {
   readonly wasLost: boolean;
   readonly reason: unknown;
   readonly outcome: { readonly error: unknown } | Record<never, never>;
@@ -240,7 +240,7 @@ function serve<Value>(
   task: LeaderWork<Value>,
   signal: AbortSignal | undefined,
   name: string | undefined,
-): Promise<Served> {
+): Promise<TermOutcome> {
   const { session } = term;
   const { client } = session;
   const run = new Run(client, [], term.keys);
@@ -259,12 +259,12 @@ async function serveTerm<Value>(
   term: Term<Value>,
   task: (stop: AbortSignal) => Promise<unknown>,
   signal: AbortSignal | undefined,
-): Promise<Served> {
+): Promise<TermOutcome> {
   const stop = new AbortController();
   term.beginTask(stop.signal);
   const ends = [term.lost, signal, term.session.client.closing].filter((end) => end !== undefined);
   const stopListening = ends.map((end) => whenAborted(end, (reason) => stop.abort(reason)));
-  let outcome: Served['outcome'] = {};
+  let outcome: TermOutcome['outcome'] = {};
   try {
     if (!stop.signal.aborted) await task(stop.signal);
   } catch (error) {
@@ -283,7 +283,7 @@ async function serveTerm<Value>(
 }
 
 /** Returns true for errors that a retry cannot fix. */
-function isFinal(error: unknown, rights: RightsGap): boolean {
-  if (error instanceof DeniedError) return !rights.mayReturn();
+function isFinal(error: unknown, permissions: RightsGap): boolean {
+  if (error instanceof DeniedError) return !permissions.mayReturn();
   return [InvalidError, ClosedError, DecodeError].some((kind) => error instanceof kind);
 }

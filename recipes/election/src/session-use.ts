@@ -3,26 +3,26 @@ import { leaseOptionRules, SharedSession } from '@lockstep/client/internal';
 import { abandon, type QueueEntry, WaitDeadline } from '@lockstep/locks/internal';
 
 /** A reference to a session, held by one campaign and the term that follows it. */
-export interface SessionUse {
+export interface SessionHandle {
   readonly session: Session;
   /** Releases the session and deletes the entry if it still exists. Never rejects. */
   end(entry?: QueueEntry): Promise<void>;
 }
 
-export type BeginSessionUse = (
+export type AcquireSession = (
   client: Client,
   lease: LeaseOptions,
   call: CallOptions,
-) => Promise<SessionUse>;
+) => Promise<SessionHandle>;
 
 /** Opens a dedicated session, so the candidate's keys are deleted with its lease. */
-export const ownSession: BeginSessionUse = async (client, lease, call) => {
+export const ownSession: AcquireSession = async (client, lease, call) => {
   const session = await Session.open(client, { ...lease, ...call });
   return { session, end: () => session.close() };
 };
 
 /** A client's candidates share a session if they have the same options. The last one closes it. */
-export const sharedSession: BeginSessionUse = async (client, lease, { signal }) => {
+export const sharedSession: AcquireSession = async (client, lease, { signal }) => {
   const shared = SharedSession.of(client, 'jobs', lease);
   shared.users++;
   let hasLeft = false;

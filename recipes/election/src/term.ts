@@ -4,10 +4,10 @@ import type { QueueEntry } from '@lockstep/locks/internal';
 import { type CandidateQueue, readCandidates } from './candidate-queue.ts';
 import { TransferError } from './errors.ts';
 import type { ElectionKeys } from './keys.ts';
-import type { SessionUse } from './session-use.ts';
+import type { SessionHandle } from './session-use.ts';
 
 export interface TermParts<Value> {
-  readonly sessionUse: SessionUse;
+  readonly sessionUse: SessionHandle;
   readonly entry: QueueEntry;
   readonly keys: ElectionKeys;
   encode(value: Value): Bytes;
@@ -19,7 +19,7 @@ export interface TermParts<Value> {
  */
 export class Term<Value = string> extends Lock {
   readonly #parts: TermParts<Value>;
-  #by: 'resign' | 'transfer' | undefined;
+  #endReason: 'resign' | 'transfer' | undefined;
   #resigning: Promise<boolean> | undefined;
 
   /** @internal Use `election.campaign` or `election.run`. */
@@ -29,7 +29,7 @@ export class Term<Value = string> extends Lock {
     this.#parts = parts;
     const isOver = (): void => {
       // Otherwise, `resign` or `transferTo` releases the session.
-      if (this.#by === undefined && !this.isGivenUp) sessionUse.end(entry).catch(() => {});
+      if (this.#endReason === undefined && !this.isGivenUp) sessionUse.end(entry).catch(() => {});
     };
     if (this.lost.aborted) isOver();
     else this.lost.addEventListener('abort', isOver, { once: true });
@@ -37,7 +37,7 @@ export class Term<Value = string> extends Lock {
 
   /** How the term ended, or undefined while it lasts. */
   override get endedBy(): 'resign' | 'transfer' | 'loss' | undefined {
-    return this.lost.aborted ? (this.#by ?? 'loss') : undefined;
+    return this.lost.aborted ? (this.#endReason ?? 'loss') : undefined;
   }
 
   /**
@@ -66,7 +66,7 @@ export class Term<Value = string> extends Lock {
   }
 
   async #resign(): Promise<boolean> {
-    if (this.remainingMs() > 0) this.#by = 'resign';
+    if (this.remainingMs() > 0) this.#endReason = 'resign';
     try {
       return await super.release();
     } finally {
@@ -97,7 +97,7 @@ export class Term<Value = string> extends Lock {
     const { id, kv } = successorIn(queue, entry.id, identity);
     this.assertHeld();
     // The successor may lead before the response arrives, so end this term first.
-    this.#by = 'transfer';
+    this.#endReason = 'transfer';
     this.surrender(`leadership was transferred to ${JSON.stringify(identity)}`);
     try {
       const { succeeded } = await this.txn()
@@ -111,7 +111,7 @@ export class Term<Value = string> extends Lock {
       );
     } catch (error) {
       // The term was lost before the transfer.
-      if (error instanceof LockLostError) this.#by = undefined;
+      if (error instanceof LockLostError) this.#endReason = undefined;
       throw error;
     } finally {
       await sessionUse.end(entry);

@@ -189,13 +189,13 @@ test('transferTo throws if the successor leaves during the transfer, and the ter
   const witness = cluster.client();
   const term = await new Election(client, 'boss', { identity: 'a' }).campaign();
   await line(cluster, [['b', 0]]);
-  const rival = (await inspectElection(witness, 'boss')).waiting[0]?.key ?? '';
+  const competitor = (await inspectElection(witness, 'boss')).waiting[0]?.key ?? '';
   const txn = client.txn.bind(client);
   // After the read of the candidates, before the transfer.
   t.mock.method(client, 'txn', (...given: readonly unknown[]) => {
     const reply: unknown = Reflect.apply(txn, client, given);
     if (!(reply instanceof Promise)) return reply;
-    return reply.then((seen) => witness.delete(rival).then(() => seen));
+    return reply.then((seen) => witness.delete(competitor).then(() => seen));
   });
   await assert.rejects(
     term.transferTo('b'),

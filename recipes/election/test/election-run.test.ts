@@ -336,9 +336,9 @@ test('run leaves the queue and resolves when its signal aborts during a campaign
 test('campaign continues to wait during an outage that is longer than the request timeout', async (t) => {
   const cluster = await startCluster(t, 1);
   const election = new Election(cluster.client(), 'boss', { ttl: 60 });
-  const rival = new Election(cluster.client(), 'boss', { ttl: 60 });
+  const competitor = new Election(cluster.client(), 'boss', { ttl: 60 });
   const term = await election.campaign();
-  const campaigning = rival.campaign();
+  const campaigning = competitor.campaign();
   await cluster.advance(100);
   cluster.kill('a');
   await cluster.advance(15_000);
@@ -354,9 +354,9 @@ test('endedBy is loss if the term was lost before transferTo', async (t) => {
   const cluster = await startCluster(t, 1);
   const client = cluster.client();
   const election = new Election(client, 'boss', { identity: 'one' });
-  const rival = new Election(cluster.client(), 'boss', { identity: 'two' });
+  const competitor = new Election(cluster.client(), 'boss', { identity: 'two' });
   const term = await election.campaign();
-  const campaigning = rival.campaign();
+  const campaigning = competitor.campaign();
   await cluster.advance(50);
   await client.delete(term.key);
   await assert.rejects(term.transferTo('two'), LockLostError);

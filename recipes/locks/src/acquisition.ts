@@ -16,7 +16,7 @@ import { abandon, leave, QueueEntry } from './queue-entry.ts';
 import { waitInQueues } from './queue-wait.ts';
 import type { SessionSource } from './session-source.ts';
 import { removeStaleEntries } from './stale-entry.ts';
-import { shed, TimedWait } from './timed-wait.ts';
+import { shedError, TimedWait } from './timed-wait.ts';
 import { noDeadline, WaitDeadline, type WaitEnds } from './wait-deadline.ts';
 
 /** One call of `acquire` or `tryAcquire`. */
@@ -59,16 +59,16 @@ export async function waitForLock<Held>(request: LockRequest<Held>): Promise<Hel
         timed?.admitted();
       }
       const session = deadline.openSession(source) ?? (await deadline.currentSession(source));
-      const entries = await takeInTurn(request, session, deadline, timed);
-      if (deadline.signal.aborted || deadline.isTooLate) return await refuse(entries, deadline);
+      const entries = await enqueueAndWait(request, session, deadline, timed);
+      if (deadline.signal.aborted || deadline.isTooLate) return await abandonAndReject(entries, deadline);
       lock = request.hold(ownershipOf(session, claims, entries));
       return lock;
     } catch (error) {
-      if (error === shed) continue;
+      if (error === shedError) continue;
       // A first attempt without a time limit does not wait through an outage, because its endpoints may be wrong.
       const hasTime = timeoutMs === undefined ? !isFirst : client.clock.now() - beganAt < timeoutMs;
       const outlastsOutage = hasTime && signal?.aborted !== true;
-      if (!isRepeated(error, source, outlastsOutage)) throw withCallerStack(explain(error), signal);
+      if (!shouldRetry(error, source, outlastsOutage)) throw withCallerStack(explain(error), signal);
     } finally {
       admission.leave(lock !== undefined);
       timed?.stop();
@@ -112,10 +112,10 @@ export async function tryLock<Held>(request: LockRequest<Held>): Promise<Held | 
       await removeAllStale(session, claims, { signal });
       const entries = await takeIfFree(session, claims, signal);
       if (entries === undefined) return undefined;
-      if (deadline.isTooLate) return await refuse(entries, deadline);
+      if (deadline.isTooLate) return await abandonAndReject(entries, deadline);
       return request.hold(ownershipOf(session, claims, entries));
     } catch (error) {
-      if (!isRepeated(error, source, false)) throw explain(error);
+      if (!shouldRetry(error, source, false)) throw explain(error);
     } finally {
       deadline.stop();
     }
@@ -126,7 +126,7 @@ export async function tryLock<Held>(request: LockRequest<Held>): Promise<Held | 
  * Returns whether to retry a failed attempt on the next session, which is safe because no lock was
  * held.
  */
-function isRepeated(error: unknown, source: SessionSource, outlastsOutage: boolean): boolean {
+function shouldRetry(error: unknown, source: SessionSource, outlastsOutage: boolean): boolean {
   if (source.outlastsLoss !== true) return false;
   // An AmbiguousError comes from a lease grant, and any such lease just expires. An early
   // DeadlineError comes from a single call.
@@ -134,7 +134,7 @@ function isRepeated(error: unknown, source: SessionSource, outlastsOutage: boole
 }
 
 /** Enters the queues, and resolves when all entries have their turn. */
-async function takeInTurn(
+async function enqueueAndWait(
   { client, claims, onQueued }: LockRequest<unknown>,
   session: Session,
   deadline: WaitDeadline,
@@ -203,7 +203,7 @@ async function takeIfFree(
  * Leaves the queues, then rejects when the wait ends, which is at the latest when the client
  * closes.
  */
-function refuse(entries: readonly QueueEntry[], deadline: WaitDeadline): Promise<never> {
+function abandonAndReject(entries: readonly QueueEntry[], deadline: WaitDeadline): Promise<never> {
   abandon(entries);
   return deadline.untilEnded();
 }

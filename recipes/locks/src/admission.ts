@@ -13,7 +13,7 @@ export const queuedWaitsMax = 100;
 /** With this increase, about one queued wait in five gives up while a client is shedding load. */
 const limitIncrease = 0.25;
 
-interface Line {
+interface LocalQueue {
   queued: number;
   /** How many waits may be queued. */
   limit: number;
@@ -21,7 +21,7 @@ interface Line {
   held: Set<() => void> | undefined;
 }
 
-const ofClients = new WeakMap<Client, TransientMap<string, Line>>();
+const byClient = new WeakMap<Client, TransientMap<string, LocalQueue>>();
 
 /** A waiter's place among its client's waiters for the same lock. */
 export interface Admission {
@@ -37,51 +37,51 @@ export function admit(client: Client, name: string, claims: readonly LockSpec[])
   // back behind the rest.
   const isOwn = runs.some((run) => claims.some((claim) => run.isUnder(claim)));
   const id = `${isOwn ? 'own' : runs.length > 0 ? 'nested' : 'plain'} ${name}`;
-  const lines = linesOf(client);
-  const line = lines.get(id) ?? { queued: 0, limit: queuedWaitsMax, held: undefined };
-  lines.set(id, line);
+  const queues = queuesOf(client);
+  const queue = queues.get(id) ?? { queued: 0, limit: queuedWaitsMax, held: undefined };
+  queues.set(id, queue);
   let enter = (): void => {};
   let turn: Promise<void> | undefined;
-  if (line.queued < line.limit) line.queued++;
+  if (queue.queued < queue.limit) queue.queued++;
   else {
     turn = new Promise((resolve) => {
       enter = resolve;
     });
-    line.held = (line.held ?? new Set<() => void>()).add(enter);
+    queue.held = (queue.held ?? new Set<() => void>()).add(enter);
   }
   const leave = (wasGranted: boolean): void => {
-    const wasQueued = line.held?.delete(enter) !== true;
-    if (wasQueued) line.queued--;
+    const wasQueued = queue.held?.delete(enter) !== true;
+    if (wasQueued) queue.queued--;
     // Waits that are held back can be overtaken, so hold none back if they all fit.
-    const isOverflowing = line.queued + (line.held?.size ?? 0) > queuedWaitsMax;
+    const isOverflowing = queue.queued + (queue.held?.size ?? 0) > queuedWaitsMax;
     if (!isOverflowing || !Contention.of(client).activeShedding(claims))
-      line.limit = queuedWaitsMax;
-    else if (wasQueued) throttle(line, wasGranted);
-    refill(line);
-    if (line.queued === 0) lines.delete(id);
+      queue.limit = queuedWaitsMax;
+    else if (wasQueued) throttle(queue, wasGranted);
+    refill(queue);
+    if (queue.queued === 0) queues.delete(id);
   };
   return { turn, leave };
 }
 
 /** Every queued wait costs two writes, so admit only about as many as the lock can serve. */
-function throttle(line: Line, wasGranted: boolean): void {
-  const limit = line.limit + (wasGranted ? limitIncrease : -1);
-  line.limit = Math.max(1, Math.min(limit, queuedWaitsMax));
+function throttle(queue: LocalQueue, wasGranted: boolean): void {
+  const limit = queue.limit + (wasGranted ? limitIncrease : -1);
+  queue.limit = Math.max(1, Math.min(limit, queuedWaitsMax));
 }
 
-function refill(line: Line): void {
-  for (const enter of line.held ?? []) {
-    if (line.queued >= line.limit) return;
-    line.held?.delete(enter);
-    line.queued++;
+function refill(queue: LocalQueue): void {
+  for (const enter of queue.held ?? []) {
+    if (queue.queued >= queue.limit) return;
+    queue.held?.delete(enter);
+    queue.queued++;
     enter();
   }
 }
 
-function linesOf(client: Client): TransientMap<string, Line> {
-  const known = ofClients.get(client);
+function queuesOf(client: Client): TransientMap<string, LocalQueue> {
+  const known = byClient.get(client);
   if (known !== undefined) return known;
-  const made = new TransientMap<string, Line>();
-  ofClients.set(client, made);
+  const made = new TransientMap<string, LocalQueue>();
+  byClient.set(client, made);
   return made;
 }

@@ -17,7 +17,7 @@ export interface LockContention {
 }
 
 export class Contention {
-  static readonly #ofClients = new WeakMap<Client, Contention>();
+  static readonly #byClient = new WeakMap<Client, Contention>();
   readonly #clock: Clock;
   /** Least recently used first. */
   readonly #locks = new Map<string, LockContention>();
@@ -28,8 +28,8 @@ export class Contention {
   }
 
   static of(client: Client): Contention {
-    const contention = Contention.#ofClients.get(client) ?? new Contention(client.clock);
-    Contention.#ofClients.set(client, contention);
+    const contention = Contention.#byClient.get(client) ?? new Contention(client.clock);
+    Contention.#byClient.set(client, contention);
     return contention;
   }
 

@@ -17,7 +17,7 @@ const searchAfterMs = 8_000;
  * A wait counts as long after this time, and is rechecked at this interval because its task may
  * only await it later.
  */
-const longMs = 10_000;
+const longWaitMs = 10_000;
 /** The request budget per wait. Finding a cycle of n locks takes n + 1 calls. */
 const callsMax = 8;
 /** Each search request follows up to this many locks, reading the newest waiters of each. */
@@ -45,7 +45,7 @@ export interface Wait {
 export async function untilTurnOrDeadlock(turns: Promise<unknown>, wait: Wait): Promise<void> {
   const { client } = wait;
   let isOver = false;
-  let checked: CheckedWait | undefined;
+  let detector: DeadlockDetector | undefined;
   let failure: { readonly error: unknown } | undefined;
   let wake = (): void => {};
   const end = (): void => {
@@ -62,16 +62,16 @@ export async function untilTurnOrDeadlock(turns: Promise<unknown>, wait: Wait): 
     await new Promise<void>((resolve) => {
       wake = resolve;
       cancel = client.clock.after(
-        [searchAfterMs, longMs - searchAfterMs][check] ?? longMs,
+        [searchAfterMs, longWaitMs - searchAfterMs][check] ?? longWaitMs,
         resolve,
       );
     });
     cancel();
     if (isOver) break;
-    checked ??= new CheckedWait(wait);
-    checked.check(awaitingRuns(client), check > 0);
+    detector ??= new DeadlockDetector(wait);
+    detector.check(awaitingRuns(client), check > 0);
   }
-  checked?.end();
+  detector?.end();
   if (failure !== undefined) throw failure.error;
 }
 
@@ -82,28 +82,28 @@ interface ClientChecks {
   readonly warned: Map<string, number>;
 }
 
-const ofClients = new WeakMap<Client, ClientChecks>();
+const byClient = new WeakMap<Client, ClientChecks>();
 
-class CheckedWait {
+class DeadlockDetector {
   readonly #wait: Wait;
-  readonly #ofClient: ClientChecks;
+  readonly #clientChecks: ClientChecks;
   readonly #over = new AbortController();
   #callsLeft = callsMax;
   /** The keys that each store-querying check last ran with. */
-  readonly #asked = { circle: '', reentry: '' };
+  readonly #checkedKeys = { circle: '', reentry: '' };
   #warnedOf: string | undefined;
 
   constructor(wait: Wait) {
     this.#wait = wait;
-    this.#ofClient = ofClients.get(wait.client) ?? { last: Promise.resolve(), warned: new Map() };
-    ofClients.set(wait.client, this.#ofClient);
+    this.#clientChecks = byClient.get(wait.client) ?? { last: Promise.resolve(), warned: new Map() };
+    byClient.set(wait.client, this.#clientChecks);
   }
 
   /** @param awaiting the tasks that cannot end before this wait does. */
   check(awaiting: readonly Run[], isLong: boolean): void {
     const { claims, deadline } = this.#wait;
     const mutexes = keysOf(awaiting).filter(isMutexKey);
-    this.#inTurn('circle', mutexes, () => this.#findCircle(mutexes));
+    this.#enqueueCheck('circle', mutexes, () => this.#findCycle(mutexes));
     if (!isLong) return;
     const own = claims.filter((claim) => awaiting.some((run) => run.isUnder(claim)));
     const certain = own.find(({ needs }) => needs === undefined);
@@ -112,14 +112,14 @@ class CheckedWait {
       return;
     }
     const held = own.length === 0 ? [] : keysOf(awaiting);
-    this.#inTurn('reentry', held, () => this.#findReentry(own, held));
+    this.#enqueueCheck('reentry', held, () => this.#findReentry(own, held));
     if (this.#warnedOf === undefined) this.#warn();
   }
 
   end(): void {
     this.#over.abort();
     if (this.#warnedOf === undefined) return;
-    const { warned } = this.#ofClient;
+    const { warned } = this.#clientChecks;
     const others = (warned.get(this.#warnedOf) ?? 1) - 1;
     if (others === 0) warned.delete(this.#warnedOf);
     else warned.set(this.#warnedOf, others);
@@ -132,37 +132,37 @@ class CheckedWait {
   #warn(): void {
     const { client, claims } = this.#wait;
     const task = runsOfCaller().findLast(({ locks }) => locks.length > 0)?.locks[0]?.name;
-    const held = task ?? HeldLocks.withoutTask(client, longMs);
+    const held = task ?? HeldLocks.withoutTask(client, longWaitMs);
     if (held === undefined) return;
     const wanted = claims.map(({ name }) => name).join(', ');
-    const { warned } = this.#ofClient;
+    const { warned } = this.#clientChecks;
     const others = warned.get(wanted) ?? 0;
     warned.set(wanted, others + 1);
     this.#warnedOf = wanted;
     if (others > 0) return;
     const holder = task === undefined ? 'this client' : 'the calling task';
     warn(
-      `still waiting for the lock ${JSON.stringify(wanted)} after ${longMs / 1_000} s while ${holder} holds ${JSON.stringify(held)}; ` +
+      `still waiting for the lock ${JSON.stringify(wanted)} after ${longWaitMs / 1_000} s while ${holder} holds ${JSON.stringify(held)}; ` +
         'this is a deadlock if the holders are waiting for each other or for this call',
     );
   }
 
   /** Runs a check after the other checks of the client, unless it has run with these keys. */
-  #inTurn(
+  #enqueueCheck(
     what: 'circle' | 'reentry',
     keys: readonly string[],
     find: () => Promise<Error | undefined>,
   ): void {
     const text = keys.join();
-    if (this.#asked[what] === text || this.#callsLeft === 0) return;
-    this.#asked[what] = text;
-    this.#ofClient.last = this.#ofClient.last.then(find).then(
+    if (this.#checkedKeys[what] === text || this.#callsLeft === 0) return;
+    this.#checkedKeys[what] = text;
+    this.#clientChecks.last = this.#clientChecks.last.then(find).then(
       (found) => {
         if (found !== undefined && !this.#over.signal.aborted) this.#wait.deadline.end(found);
       },
       // An outage or a missing permission only prevents the detection. The next check tries again.
       () => {
-        this.#asked[what] = 'failed';
+        this.#checkedKeys[what] = 'failed';
       },
     );
   }
@@ -194,7 +194,7 @@ class CheckedWait {
    * those mutexes to their waiters, to the mutexes they hold, and so on. All reads use that write's
    * revision, so only the last waiter in a cycle to publish detects it.
    */
-  async #findCircle(held: readonly string[]): Promise<Error | undefined> {
+  async #findCycle(held: readonly string[]): Promise<Error | undefined> {
     const entries = this.#wait.entries.filter(({ rules }) => rules.kind === 'mutex');
     if (entries.length === 0) return undefined;
     const revision = await this.#publish(entries, held);

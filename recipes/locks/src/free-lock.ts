@@ -87,7 +87,7 @@ export async function freeLock(
   return succeeded ? 'removed' : outcome;
 }
 
-interface Told {
+interface NotifiedHolder {
   readonly key: string;
   readonly revision: number;
   readonly waitMs: number;
@@ -97,7 +97,7 @@ interface Told {
 /** Resolves when the key is deleted, or the time is over. */
 async function untilDeleted(
   client: Client,
-  { key, revision, waitMs, signal }: Told,
+  { key, revision, waitMs, signal }: NotifiedHolder,
 ): Promise<void> {
   const over = new LinkedController(signal).abortAfter(client.clock, waitMs);
   const either = over.signal;

@@ -27,7 +27,7 @@ export interface HeldLock {
   lost(reason: LockLostError): void;
 }
 
-interface Holding {
+interface HoldState {
   /** By the monotonic clock. */
   readonly since: number;
   /** For each key, if the lease renewer of the session follows it. */
@@ -53,17 +53,17 @@ const retryMs = 1_000;
  */
 export class HeldLocks {
   static readonly #all = new WeakMap<Session, HeldLocks>();
-  static readonly #ofClients = new WeakMap<Client, Set<HeldLocks>>();
+  static readonly #byClient = new WeakMap<Client, Set<HeldLocks>>();
   readonly #session: Session;
-  readonly #held = new TransientMap<HeldLock, Holding>();
+  readonly #held = new TransientMap<HeldLock, HoldState>();
   #unwatched = new TransientMap<HeldLock, HeldLock>();
   #cancelTimer: (() => void) | undefined;
 
   private constructor(session: Session) {
     this.#session = session;
     const { client } = session;
-    const ofClient = HeldLocks.#ofClients.get(client) ?? new Set();
-    HeldLocks.#ofClients.set(client, ofClient.add(this));
+    const ofClient = HeldLocks.#byClient.get(client) ?? new Set();
+    HeldLocks.#byClient.set(client, ofClient.add(this));
     const stopListening = whenAborted(client.closing, () => {
       for (const lock of this.#held.keys()) this.#keepOpen(lock);
     });
@@ -79,7 +79,7 @@ export class HeldLocks {
   /** Returns the name of a lock from `acquire` or `tryAcquire` that the client has held for at least `ms`. */
   static withoutTask(client: Client, ms: number): string | undefined {
     const until = client.clock.now() - ms;
-    for (const locks of HeldLocks.#ofClients.get(client) ?? []) {
+    for (const locks of HeldLocks.#byClient.get(client) ?? []) {
       for (const lock of locks.#held.keys()) {
         const name = lock.hasTask() ? undefined : lock.entries.map(nameOf)[0];
         if (name !== undefined && (locks.#held.get(lock)?.since ?? until) <= until) return name;

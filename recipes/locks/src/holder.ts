@@ -69,7 +69,7 @@ interface Description {
 }
 
 /** Returns the value of a new queue entry. */
-export function record(
+export function holderRecord(
   { identity = '', metadata = {} }: HolderOptions,
   { clock }: Client,
 ): Description & { readonly process: string; readonly since: number } {

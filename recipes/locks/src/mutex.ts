@@ -6,7 +6,7 @@ import {
   type LockOptions,
   type LockQueue,
   lockRules,
-  record,
+  holderRecord,
 } from './holder.ts';
 import { Lock, type Ownership } from './lock.ts';
 import { type LockSpec, lockSpecsOf } from './lock-spec.ts';
@@ -31,7 +31,7 @@ const kind = 'mutex';
  */
 export class Mutex extends Lockable {
   readonly name: string;
-  readonly #claim: LockSpec;
+  readonly #spec: LockSpec;
 
   /** @throws InvalidError if the name or an option is invalid. */
   constructor(session: Session | Client, name: string, given: LockOptions = {}) {
@@ -42,20 +42,20 @@ export class Mutex extends Lockable {
     const prefix = `${name}/`;
     const queues = [prefix];
     const blocks = (kv: KeyValue): boolean => isQueueEntry(kv, prefix, kind);
-    this.#claim = {
+    this.#spec = {
       name,
       lock: `mutex ${name}`,
       stale: staleEntriesOf(options, kind, prefix),
       prefix,
       scope: prefix,
       ...waitsBehind({ queues, kind }),
-      value: () => JSON.stringify(record(options, client)),
+      value: () => JSON.stringify(holderRecord(options, client)),
       free: (call) => conditionsIfFree(client, queues, blocks, call),
     };
   }
 
   override [lockSpecsOf](): readonly LockSpec[] {
-    return [this.#claim];
+    return [this.#spec];
   }
 
   protected override hold(ownership: Ownership): Lock {

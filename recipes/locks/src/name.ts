@@ -72,7 +72,7 @@ export function isQueueEntry(kv: KeyValue, prefix: string, kind?: QueueKind): bo
 export const recordsSuffix = '.candidates';
 
 /** The name suffixes under which some kinds store their entries. */
-const branches: readonly { readonly end: string; readonly kinds: readonly string[] }[] = [
+const queueSuffixes: readonly { readonly end: string; readonly kinds: readonly string[] }[] = [
   { end: '/permits', kinds: ['semaphore'] },
   { end: '/read', kinds: ['rwlock'] },
   { end: '/write', kinds: ['rwlock'] },
@@ -102,7 +102,7 @@ export function queueOfEntry({
   if (end <= 0 || !isQueueKeyOf(lease, last)) return undefined;
   const path = wireKey.slice(0, end);
   const kind = kindInQueueKey(last);
-  const branch = branches.find(
+  const branch = queueSuffixes.find(
     (one) => path.endsWith(one.end) && (kind === undefined || one.kinds.includes(kind)),
   );
   if (branch === undefined) return { name: path, kind };

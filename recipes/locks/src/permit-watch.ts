@@ -36,7 +36,7 @@ const nearMargin = 4;
  * the head. Otherwise every release would be sent to every process in a long queue.
  */
 export class PermitWatch {
-  static readonly #ofClients = new WeakMap<Client, Map<string, PermitWatch>>();
+  static readonly #byClient = new WeakMap<Client, Map<string, PermitWatch>>();
   readonly #client: Client;
   readonly #name: string;
   readonly #prefix: string;
@@ -58,14 +58,14 @@ export class PermitWatch {
 
   /** Returns undefined unless the client is waiting for this semaphore. */
   static find(client: Client, name: string): PermitWatch | undefined {
-    return PermitWatch.#ofClients.get(client)?.get(name);
+    return PermitWatch.#byClient.get(client)?.get(name);
   }
 
   /** Each call must be followed by one call of {@link release}. */
   static open(client: Client, name: string): PermitWatch {
-    const watches = PermitWatch.#ofClients.get(client) ?? new Map<string, PermitWatch>();
+    const watches = PermitWatch.#byClient.get(client) ?? new Map<string, PermitWatch>();
     const watch = watches.get(name) ?? new PermitWatch(client, name);
-    PermitWatch.#ofClients.set(client, watches.set(name, watch));
+    PermitWatch.#byClient.set(client, watches.set(name, watch));
     watch.#users++;
     return watch;
   }
@@ -74,7 +74,7 @@ export class PermitWatch {
     const closeIfUnused = (): void => {
       if (--this.#users > 0) return;
       this.#following?.abort();
-      PermitWatch.#ofClients.get(this.#client)?.delete(this.#name);
+      PermitWatch.#byClient.get(this.#client)?.delete(this.#name);
     };
     // Deferred, so that closing the watch doesn't delay the new holder.
     inBackground(() => this.#client.clock.after(0, closeIfUnused));

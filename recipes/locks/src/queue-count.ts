@@ -2,7 +2,7 @@ import { type CallOptions, type Client, CompactedError } from '@lockstep/client'
 import { type QueueCount, shareOf, type TurnRule, Turns } from '@lockstep/client/internal';
 import { readQueues } from './queue.ts';
 
-export interface Counted extends QueueCount {
+export interface CountResult extends QueueCount {
   readonly revision: number;
 }
 
@@ -15,7 +15,7 @@ export async function countQueue(
   rule: TurnRule,
   token: number | undefined,
   call: CallOptions,
-): Promise<Counted> {
+): Promise<CountResult> {
   for (;;) {
     try {
       const counted = await Turns.of(client).count({ turn: rule, createRevision: token }, call);
@@ -33,7 +33,7 @@ async function readAndCount(
   rule: TurnRule,
   token: number | undefined,
   call: CallOptions,
-): Promise<Counted> {
+): Promise<CountResult> {
   const maxCreateRevision = token === undefined ? undefined : token - 1;
   const { kvs, revision } = await readQueues(client, rule.queues, { ...call, maxCreateRevision });
   let [blocking, weight] = [0, 0];

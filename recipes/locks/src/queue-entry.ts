@@ -340,12 +340,12 @@ function failedToEnter(session: Session, keys: readonly string[], error: unknown
     session.leaseGone();
     throw new LeaseLostError('the session was lost: its lease expired or was revoked', error);
   }
-  if (isWithoutEffect(error)) throw error;
-  removeInDoubt(session, keys);
+  if (hadNoEffect(error)) throw error;
+  removeIfWritten(session, keys);
   throw error;
 }
 
-function isWithoutEffect(error: unknown): boolean {
+function hadNoEffect(error: unknown): boolean {
   const kinds = [InvalidError, TooLargeError, LockLostError, NoSpaceError];
   return kinds.some((kind) => error instanceof kind);
 }
@@ -386,7 +386,7 @@ function removeUntilGone(session: Session, remove: () => Promise<unknown>): void
 /**
  * Deletes keys after a put with an unknown outcome. A deletion may overtake the put, so it is repeated until it finds the keys.
  */
-function removeInDoubt(
+function removeIfWritten(
   session: Session,
   keys: readonly string[],
   [ms, ...later]: readonly number[] = removalsMs,
@@ -394,7 +394,7 @@ function removeInDoubt(
   if (ms === undefined) return;
   runLater(session, ms, async () => {
     const { results } = await session.client.txn({ success: keys.map((key) => op.delete(key)) });
-    if (results.every(({ deleted }) => deleted === 0)) removeInDoubt(session, keys, later);
+    if (results.every(({ deleted }) => deleted === 0)) removeIfWritten(session, keys, later);
   });
 }
 

@@ -18,7 +18,7 @@ export async function waitInQueues(wait: QueueWait): Promise<void> {
   timed?.queued(deadline, entries);
   try {
     // There is probably still capacity, and counting the queue is cheaper than watching it.
-    if (wasFree && (await admitsOnly(claims, entries, deadline.signal))) return;
+    if (wasFree && (await tryAdmitSingle(claims, entries, deadline.signal))) return;
     deadline.queued();
     await untilTurnOrDeadlock(waitForTurns(wait), wait);
   } catch (error) {
@@ -30,7 +30,7 @@ export async function waitInQueues(wait: QueueWait): Promise<void> {
 }
 
 /** Admits the entry of a single-lock request, if it doesn't have to wait. */
-async function admitsOnly(
+async function tryAdmitSingle(
   [claim, ...more]: readonly LockSpec[],
   [entry]: readonly QueueEntry[],
   signal: AbortSignal,

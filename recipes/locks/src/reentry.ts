@@ -7,7 +7,7 @@ interface LockId {
   readonly lock: string;
 }
 
-const runsAround = new AsyncLocalStorage<readonly Run[]>();
+const enclosingRuns = new AsyncLocalStorage<readonly Run[]>();
 const noRuns: readonly Run[] = [];
 
 /** A uniquely named function that shows up in the stack traces of the task it awaits. */
@@ -20,8 +20,8 @@ interface Frame {
  * Reusable frames from finished tasks. In V8, creating a new name costs more than the rest of a
  * run.
  */
-const spareFrames: Frame[] = [];
-const spareFramesMax = 1_000;
+const framePool: Frame[] = [];
+const framePoolMax = 1_000;
 let frames = 0;
 
 function newFrame(): Frame {
@@ -51,15 +51,15 @@ export class Run {
   }
 
   async perform<Result>(task: () => Promise<Result> | Result): Promise<Result> {
-    const frame = spareFrames.pop() ?? newFrame();
+    const frame = framePool.pop() ?? newFrame();
     this.id = frame.name;
     this.#frame = frame;
     this.#isOver = false;
     try {
-      return await runsAround.run([...runsOfCaller(), this], frame.call<Result>, task);
+      return await enclosingRuns.run([...runsOfCaller(), this], frame.call<Result>, task);
     } finally {
       this.#isOver = true;
-      if (spareFrames.length < spareFramesMax) spareFrames.push(frame);
+      if (framePool.length < framePoolMax) framePool.push(frame);
     }
   }
 
@@ -78,7 +78,7 @@ export class Run {
 
   /** Returns whether the caller was started by this task. */
   isCaller(): boolean {
-    return runsAround.getStore()?.includes(this) === true;
+    return enclosingRuns.getStore()?.includes(this) === true;
   }
 
   /** Returns whether this task certainly awaits the caller; see {@link awaitingRuns}. */
@@ -103,7 +103,7 @@ export function keysOf(some: readonly Run[]): readonly string[] {
 
 /** Returns the tasks that have started the caller and still run. */
 export function runsOfCaller(): readonly Run[] {
-  return runsAround.getStore()?.filter((run) => !run.isOver) ?? noRuns;
+  return enclosingRuns.getStore()?.filter((run) => !run.isOver) ?? noRuns;
 }
 
 /** Returns the innermost task with a lock or term that has started the caller. */
@@ -112,7 +112,7 @@ export function holderOfCaller(): Run | undefined {
 }
 
 export function runsOf(client: Client): readonly Run[] {
-  return runsAround.getStore()?.filter((run) => !run.isOver && run.client === client) ?? noRuns;
+  return enclosingRuns.getStore()?.filter((run) => !run.isOver && run.client === client) ?? noRuns;
 }
 
 /**

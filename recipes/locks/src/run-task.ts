@@ -60,7 +60,7 @@ export async function runTask<Held extends Lock, Result>(
     return traceTask(describe, () => task(lock, stop.signal));
   });
   const running = TaskLocks.limit(performing, abort);
-  const limit = maxMs === undefined ? undefined : { lock, maxMs, stop, late: lateTask(maxMs) };
+  const limit = maxMs === undefined ? undefined : { lock, maxMs, stop, late: taskTimeoutError(maxMs) };
   try {
     return await releasedAfter(limit === undefined ? running : withLimit(running, limit), {
       current: () => lock.current,
@@ -83,7 +83,7 @@ export async function runTask<Held extends Lock, Result>(
   }
 }
 
-function lateTask(maxMs: number): DeadlineError {
+function taskTimeoutError(maxMs: number): DeadlineError {
   const message = `the task holding the lock did not finish within ${maxMs} ms`;
   return new DeadlineError(message, undefined, 'task');
 }

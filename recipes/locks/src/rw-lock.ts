@@ -7,7 +7,7 @@ import {
   type LockOptions,
   lockRules,
   objectIn,
-  record,
+  holderRecord,
 } from './holder.ts';
 import { Lock, type Ownership } from './lock.ts';
 import { type LockSpec, lockSpecsOf } from './lock-spec.ts';
@@ -79,7 +79,7 @@ export async function inspectRwLock(client: Client, name: string): Promise<RwLoc
 
 export class ReadLocks extends Lockable {
   readonly name: string;
-  readonly #claim: LockSpec;
+  readonly #spec: LockSpec;
 
   /** @internal Use {@link RwLock}. */
   constructor(session: Session | Client, name: string, options: LockOptions) {
@@ -88,7 +88,7 @@ export class ReadLocks extends Lockable {
     this.name = name;
     const { reads, writes } = prefixesOf(name);
     const blocks = (kv: KeyValue): boolean => isQueueEntry(kv, writes, kind) && !isDowngraded(kv);
-    this.#claim = {
+    this.#spec = {
       name,
       lock: `rwlock ${name}`,
       stale: staleEntriesOf(options, kind, reads, writes),
@@ -96,13 +96,13 @@ export class ReadLocks extends Lockable {
       scope: writes,
       // A downgraded writer held the lock, so there are no older writers.
       ...waitsBehind({ queues: [writes], kind, clearedBy: downgradedMark }),
-      value: () => JSON.stringify(record(options, client)),
+      value: () => JSON.stringify(holderRecord(options, client)),
       free: (call) => conditionsIfFree(client, [writes], blocks, call),
     };
   }
 
   override [lockSpecsOf](): readonly LockSpec[] {
-    return [this.#claim];
+    return [this.#spec];
   }
 
   protected override hold(ownership: Ownership): Lock {
@@ -112,7 +112,7 @@ export class ReadLocks extends Lockable {
 
 export class WriteLocks extends Lockable<WriteLock> {
   readonly name: string;
-  readonly #claim: LockSpec;
+  readonly #spec: LockSpec;
   readonly #options: LockOptions;
 
   /** @internal Use {@link RwLock}. */
@@ -124,14 +124,14 @@ export class WriteLocks extends Lockable<WriteLock> {
     const { all, reads, writes } = prefixesOf(name);
     const isOfThisLock = (kv: KeyValue): boolean =>
       isQueueEntry(kv, reads, kind) || isQueueEntry(kv, writes, kind);
-    this.#claim = {
+    this.#spec = {
       name,
       lock: `rwlock ${name}`,
       stale: staleEntriesOf(options, kind, reads, writes),
       prefix: writes,
       scope: all,
       ...waitsBehind({ queues: [reads, writes], kind }),
-      value: () => JSON.stringify(record(options, client)),
+      value: () => JSON.stringify(holderRecord(options, client)),
       free: (call) => conditionsIfFree(client, [reads, writes], isOfThisLock, call),
       // `downgrade` writes the key a second time.
       guard: ({ key, token }) => compare.modRevision(key, '=', token),
@@ -139,7 +139,7 @@ export class WriteLocks extends Lockable<WriteLock> {
   }
 
   override [lockSpecsOf](): readonly LockSpec[] {
-    return [this.#claim];
+    return [this.#spec];
   }
 
   protected override hold(ownership: Ownership): WriteLock {
@@ -178,7 +178,7 @@ export class WriteLock extends Lock {
     this.assertHeld();
     // Readers may be admitted before the response arrives, so mark this lock as lost first.
     this.surrender('the lock was downgraded; use the lock that downgrade() returned');
-    const described = record(this.#options, session.client);
+    const described = holderRecord(this.#options, session.client);
     const value = JSON.stringify({ ...described, [downgradedMark]: true });
     try {
       const { succeeded } = await session.client

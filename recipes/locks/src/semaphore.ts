@@ -13,7 +13,7 @@ import {
   type TurnRule,
 } from '@lockstep/client/internal';
 import { entryGone, LimitMismatchError, NoLimitError } from './errors.ts';
-import { holderOf, type LockHolder, type LockOptions, lockRules, record } from './holder.ts';
+import { holderOf, type LockHolder, type LockOptions, lockRules, holderRecord } from './holder.ts';
 import { Lock, type Ownership } from './lock.ts';
 import { type LockSpec, lockSpecsOf } from './lock-spec.ts';
 import { Lockable, type TryOptions } from './lockable.ts';
@@ -125,7 +125,7 @@ export class Semaphore extends Lockable<Lock, WeightOption> {
         scope: permits,
         ...waitsBehind(turnRule(permits)),
         value: (held) =>
-          JSON.stringify({ ...record(this.#options, this.session.client), weight, held }),
+          JSON.stringify({ ...holderRecord(this.#options, this.session.client), weight, held }),
         free: async (call, willWait) => {
           if (willWait && this.#canJoinWaiters(weight)) return undefined;
           const [stored, all] = await Promise.all([

@@ -19,7 +19,7 @@ interface JobTask {
   readonly over: AbortSignal;
 }
 
-const locksAround = new AsyncLocalStorage<TaskLocks>();
+const lockContext = new AsyncLocalStorage<TaskLocks>();
 
 /** Holds the lease of each session on which one call of a job's task requests a lock. */
 export class TaskLocks {
@@ -35,7 +35,7 @@ export class TaskLocks {
   }
 
   static during<Result>(task: JobTask, work: () => Result): Result {
-    return locksAround.run(new TaskLocks(task), work);
+    return lockContext.run(new TaskLocks(task), work);
   }
 
   /** Returns the source of the session for a lock that the caller requests now. */
@@ -46,7 +46,7 @@ export class TaskLocks {
 
   /** Returns the time limit of the calling task, unless it has passed: cleanup code may still take locks. */
   static deadline(): AbortSignal | undefined {
-    const locks = TaskLocks.#ofCaller();
+    const locks = TaskLocks.#forCaller();
     return locks === undefined || locks.#task.late.aborted ? undefined : locks.#task.late;
   }
 
@@ -55,7 +55,7 @@ export class TaskLocks {
    * time limit. Async context alone proves nothing, because queues pass it on to unrelated work.
    */
   static limit<Result>(work: Promise<Result>, abort: (reason: unknown) => void): Promise<Result> {
-    const locks = TaskLocks.#ofCaller();
+    const locks = TaskLocks.#forCaller();
     if (locks === undefined || locks.#task.late.aborted) return work;
     let forget = (): void => {};
     const check = async (): Promise<never> => {
@@ -82,13 +82,13 @@ export class TaskLocks {
     return done;
   }
 
-  static #ofCaller(): TaskLocks | undefined {
-    const locks = locksAround.getStore();
+  static #forCaller(): TaskLocks | undefined {
+    const locks = lockContext.getStore();
     return locks === undefined || locks.#task.over.aborted ? undefined : locks;
   }
 
   static #renewedForCaller(): TaskLocks | undefined {
-    const locks = TaskLocks.#ofCaller();
+    const locks = TaskLocks.#forCaller();
     return locks !== undefined && locks.#task.maxMs > 0 ? locks : undefined;
   }
 

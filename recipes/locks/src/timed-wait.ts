@@ -7,7 +7,7 @@ import type { Shedding } from './shedding.ts';
 import type { WaitDeadline } from './wait-deadline.ts';
 
 /** Ends the attempt of a waiter that is shed. It never reaches the caller. */
-export const shed: Error = new Error('the lock request was shed because the lock is overloaded');
+export const shedError: Error = new Error('the lock request was shed because the lock is overloaded');
 
 /** How long before the timeout the holder is looked up, so that the error needn't wait for it. */
 const lookupLeadMs = 250;
@@ -27,7 +27,7 @@ export class TimedWait {
   /** Set when the waiter is shed. It rejoins the queue if it is still waiting at this time. */
   rejoinAt: number | undefined;
   readonly #client: Client;
-  readonly #claims: readonly LockSpec[];
+  readonly #specs: readonly LockSpec[];
   readonly #signal: AbortSignal | undefined;
   readonly #timeoutMs: number;
   readonly #beganAt: number;
@@ -41,7 +41,7 @@ export class TimedWait {
 
   constructor({ client, claims, signal, timeoutMs = Infinity }: TimedRequest, beganAt: number) {
     this.#client = client;
-    this.#claims = claims;
+    this.#specs = claims;
     this.#signal = signal;
     this.#timeoutMs = timeoutMs;
     this.#beganAt = beganAt;
@@ -83,7 +83,7 @@ export class TimedWait {
   /** Describes a holder that was seen during this wait. */
   holder(): string | undefined {
     const blocker = this.#blocker();
-    return (blocker ? [blocker.claim] : this.#claims)
+    return (blocker ? [blocker.claim] : this.#specs)
       .map((claim) => this.#contention.find(claim)?.holder)
       .find((holder) => holder !== undefined && holder.at > this.#beganAt)?.text;
   }
@@ -99,13 +99,13 @@ export class TimedWait {
 
   #planShedding(deadline: WaitDeadline): void {
     const signal = this.#signal;
-    const known = this.#contention.sheddings(this.#claims);
+    const known = this.#contention.sheddings(this.#specs);
     const aborts = signal === undefined ? [] : known.map((one) => one.predictAbortMs(signal));
     const limitMs = Math.min(this.#timeoutMs, ...aborts);
     const windowMs = Math.max(0, ...known.map((one) => one.windowMs));
     // Decide late, because the collapse may begin during this wait.
     this.#at(shortlyBefore(limitMs, windowMs), () => {
-      const shedding = this.#contention.activeShedding(this.#claims);
+      const shedding = this.#contention.activeShedding(this.#specs);
       if (shedding !== undefined) this.#shedBefore(limitMs, shedding, deadline);
     });
   }
@@ -116,7 +116,7 @@ export class TimedWait {
     const leave = (): void => {
       if (this.#entries.length > 0 && this.#firstBlocked() === undefined) return;
       this.rejoinAt = limitMs < this.#timeoutMs ? endsAt + shedding.windowMs : Infinity;
-      deadline.end(shed);
+      deadline.end(shedError);
     };
     this.#at(limitMs - windowMs, () => {
       if (this.#admittedAfterMs === Infinity) return leave();
@@ -134,7 +134,7 @@ export class TimedWait {
   /** Returns the lock that the request is waiting for, or waited for last, if it has entries. */
   #blocker(): Blocker | undefined {
     const entry = this.#firstBlocked() ?? this.#unblocked.at(-1);
-    const claim = entry && this.#claims[this.#entries.indexOf(entry)];
+    const claim = entry && this.#specs[this.#entries.indexOf(entry)];
     return entry && claim && { claim, entry };
   }
 

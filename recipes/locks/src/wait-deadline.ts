@@ -10,8 +10,8 @@ export const noDeadline = Number.POSITIVE_INFINITY;
  * Reusable controllers from earlier waits. Creating one takes Node 10 microseconds, more than the
  * rest of an uncontended wait.
  */
-const spares: AbortController[] = [];
-const sparesMax = 1_000;
+const controllerPool: AbortController[] = [];
+const poolSizeMax = 1_000;
 
 function newController(): AbortController {
   const controller = new AbortController();
@@ -44,8 +44,8 @@ export interface WaitEnds {
  * `AbortSignal.any`, {@link stop} removes the listeners, which would otherwise accumulate on the session.
  */
 export class WaitDeadline {
-  readonly #ended = spares.pop() ?? newController();
-  readonly #undo: (() => void)[] = [];
+  readonly #ended = controllerPool.pop() ?? newController();
+  readonly #cleanups: (() => void)[] = [];
   readonly #isAdmitted: () => boolean;
   #waitsFor: 'store' | 'lock' = 'store';
 
@@ -77,7 +77,7 @@ export class WaitDeadline {
     };
     const { clock } = client;
     const passedMs = ends.beganAt === undefined ? 0 : clock.now() - ends.beganAt;
-    this.#undo.push(clock.after(Math.max(0, timeoutMs - passedMs), late));
+    this.#cleanups.push(clock.after(Math.max(0, timeoutMs - passedMs), late));
   }
 
   get signal(): AbortSignal {
@@ -128,18 +128,18 @@ export class WaitDeadline {
 
   /** @param isUnused true if nothing uses the signal anymore, so that another wait can reuse it. */
   stop(isUnused = false): void {
-    for (const undo of this.#undo) undo();
-    if (isUnused && !this.signal.aborted && spares.length < sparesMax) spares.push(this.#ended);
+    for (const undo of this.#cleanups) undo();
+    if (isUnused && !this.signal.aborted && controllerPool.length < poolSizeMax) controllerPool.push(this.#ended);
   }
 
   #endOn(signal: AbortSignal | undefined): void {
-    if (signal !== undefined) this.#undo.push(whenAborted(signal, (reason) => this.end(reason)));
+    if (signal !== undefined) this.#cleanups.push(whenAborted(signal, (reason) => this.end(reason)));
   }
 
   /** Rejects with the reason of {@link signal}. */
   untilEnded(): Promise<never> {
     return new Promise((_, reject) => {
-      this.#undo.push(whenAborted(this.signal, reject));
+      this.#cleanups.push(whenAborted(this.signal, reject));
     });
   }
 }

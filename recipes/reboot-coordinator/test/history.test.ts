@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { op } from '@lockstep/client';
 import { FleetKeys, Operator } from '@lockstep/reboot-coordinator';
-import { CommandedMember } from '../../../test/support/commanded-member.ts';
+import { MemberWithCli } from '../../../test/support/commanded-member.ts';
 import { startFleet } from './support/fleet.ts';
 
 describe('Operator.history', () => {
-  const member = new CommandedMember();
+  const member = new MemberWithCli();
 
   function row(keys: FleetKeys, at: number, reason: string) {
     const key = `${keys.history}${String(at).padStart(15, '0')}-${reason}`;

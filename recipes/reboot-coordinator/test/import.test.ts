@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Operator } from '@lockstep/reboot-coordinator';
-import { CommandedMember } from '../../../test/support/commanded-member.ts';
+import { MemberWithCli } from '../../../test/support/commanded-member.ts';
 
 describe('Operator.importHolders', () => {
-  const member = new CommandedMember();
+  const member = new MemberWithCli();
 
   test('returns the same result as previewImport, and keeps existing records', async () => {
     const operator = new Operator(member.client, { by: 'ann' });

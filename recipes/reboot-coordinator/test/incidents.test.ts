@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Client } from '@lockstep/client';
-import { AlertRows } from '../src/coordinator/alert-rows.ts';
+import { AlertRecorder } from '../src/coordinator/alert-rows.ts';
 import { patchReport } from '../src/description/patch-report.ts';
 import { fleetMetrics } from '../src/node/server/metrics.ts';
 import { Fleet } from '../src/policy/fleet.ts';
@@ -225,7 +225,7 @@ async function messagesOf(fleet: Fleet): Promise<string[]> {
     kinds.push(/\\"kind\\":\\"([a-z ]+)/.exec(JSON.stringify(request))?.[1] ?? '');
     return { succeeded: true };
   };
-  const rows = new AlertRows({ txn } as unknown as Client);
+  const rows = new AlertRecorder({ txn } as unknown as Client);
   for (const at of [now, now + 2 * minuteMs])
     await rows.write(fleet, { now: at }, new AbortController().signal);
   return kinds;

@@ -19,7 +19,7 @@ import {
   type NotifierOptions,
   notifiedKinds,
 } from '@lockstep/reboot-coordinator/node';
-import { CommandedMember } from '../../../test/support/commanded-member.ts';
+import { MemberWithCli } from '../../../test/support/commanded-member.ts';
 import { setProxyVariables, startProxy } from '../../../test/support/proxy.ts';
 
 /** A webhook receiver that records the requests and responds with the given statuses. */
@@ -87,7 +87,7 @@ class Receiver {
 }
 
 describe('the notifier', () => {
-  const member = new CommandedMember();
+  const member = new MemberWithCli();
 
   /** A fleet with a notifier that can be restarted. */
   class NotifiedFleet {

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { Vacancy } from '../src/coordinator/vacancy.ts';
+import { CoordinatorMonitor } from '../src/coordinator/vacancy.ts';
 import { historySentence, hostLines, patchLines, patchReport } from '../src/description/index.ts';
 import { Fleet, FleetKeys, FleetLock } from '../src/index.ts';
 import { fleetMetrics } from '../src/node/index.ts';
@@ -91,7 +91,7 @@ test('a group without a coordinator stands still in the metric and the history',
   await fleet.group('web', { limit: { count: 1 } });
   const [machine] = fleet.addGroup('web', 2);
   const view = new FleetView(fleet.client);
-  const vacancy = new Vacancy(fleet.client, view);
+  const vacancy = new CoordinatorMonitor(fleet.client, view);
   for (const part of [view, vacancy]) void part.run(end.signal);
   const metrics = () => fleetMetrics({ fleet: view.fleet, ...vacancy.circumstances });
   await fleet.pass(120_000);

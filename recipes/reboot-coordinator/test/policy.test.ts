@@ -202,14 +202,14 @@ test('a version is blocked in all groups after failures in several groups', asyn
 test('a host gets no slot when its group is not declared', async (t) => {
   const fleet = await startFleet(t);
   await fleet.group('web', { limit: { count: 1 } });
-  const [slip] = fleet.addGroup('wbe', 1);
-  assert.ok(slip);
+  const [mistyped] = fleet.addGroup('wbe', 1);
+  assert.ok(mistyped);
   await ready(fleet, 1);
-  slip.habits.installed = 'v2';
+  mistyped.habits.installed = 'v2';
   await fleet.inState('wbe-1', 'waiting');
   await fleet.pass(60_000);
   assert.deepEqual(await kindsOf(fleet, 'wbe-1'), ['undeclared_group']);
-  assert.equal(slip.boots, 1);
+  assert.equal(mistyped.boots, 1);
   await assert.rejects(
     fleet.run(fleet.operator.pause({ group: 'wbe' }, 'x')),
     /unknown group "wbe"; declared groups are web/,

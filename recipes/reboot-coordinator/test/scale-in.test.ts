@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Client } from '@lockstep/client';
-import { AlertRows } from '../src/coordinator/alert-rows.ts';
+import { AlertRecorder } from '../src/coordinator/alert-rows.ts';
 import { hostLines, patchReport } from '../src/description/index.ts';
 import { fleetMetrics } from '../src/node/server/metrics.ts';
 import { Fleet, FleetKeys, statusOf } from '../src/policy/internal.ts';
@@ -26,7 +26,7 @@ function fleetOf(gone: object, next: object = waiting): Fleet {
 
 /** Returns the number of messages within a quarter of an hour, and the metrics that alert. */
 async function alarmsOf(fleet: Fleet): Promise<[messages: number, metrics: string[]]> {
-  const rows = new AlertRows({ txn: async () => ({ succeeded: true }) } as unknown as Client);
+  const rows = new AlertRecorder({ txn: async () => ({ succeeded: true }) } as unknown as Client);
   let messages = 0;
   for (const at of [now, now + 15 * minuteMs])
     messages += await rows.write(fleet, { now: at }, new AbortController().signal);

@@ -19,12 +19,12 @@ async function startBackend(t, groups, { hearMs = 2_000, drainMs = 0 } = {}) {
         const spares = [...serving].filter((one) => one !== machine).length;
         return [{ name: 'web', spares, isUsed: serving.has(machine) }];
       },
-      async drain(_facts, signal, _onWait, calledOff) {
+      async drain(_facts, signal, _onWait, canceled) {
         backend.drains.push(machine.id);
         await pause(fleet.cluster.clock, hearMs, signal);
         serving.delete(machine);
         backend.fewest = Math.min(backend.fewest, serving.size);
-        await pause(fleet.cluster.clock, drainMs, calledOff);
+        await pause(fleet.cluster.clock, drainMs, canceled);
         return drain();
       },
       undrain() {

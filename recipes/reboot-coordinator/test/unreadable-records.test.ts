@@ -16,10 +16,10 @@ import { notificationOf } from '../src/node/server/notification.ts';
 import { alertsIn } from '../src/policy/alerts.ts';
 import { Fleet } from '../src/policy/fleet.ts';
 import { incidentsIn } from '../src/policy/incidents.ts';
-import { findingsIn, fleetProblems } from '../src/policy/problems.ts';
+import { diagnoseGroups, fleetProblems } from '../src/policy/problems.ts';
 import { decide } from '../src/policy/rules/decision.ts';
 import { statusOf } from '../src/policy/status.ts';
-import { dueOf } from '../src/policy/steps/deadlines.ts';
+import { expiredSlots } from '../src/policy/steps/deadlines.ts';
 import { entryIn } from '../src/store/history.ts';
 
 const keys = new FleetKeys();
@@ -102,9 +102,9 @@ test('decisions and descriptions survive any damaged record, and no host reboots
     patchLines(patchReport(status), 10);
     new StatusChanges().linesOf(status);
     fleetMetrics({ fleet, now });
-    const [ofFleet, all] = [fleetProblems(fleet, what), findingsIn(fleet, what)];
+    const [ofFleet, all] = [fleetProblems(fleet, what), diagnoseGroups(fleet, what)];
     alertsIn(ofFleet, all, incidentsIn(fleet, ofFleet, all));
-    for (const { step } of dueOf(fleet, now + 1e9).now) keys.pace(step.host.group);
+    for (const { step } of expiredSlots(fleet, now + 1e9).now) keys.pace(step.host.group);
     const others = ['a', 'b', 'c'].filter((id) => keys.host(id) !== damaged.key);
     assert.deepEqual(
       others.filter((id) => !fleet.hosts.has(id)),

@@ -8,7 +8,7 @@ import { Random } from '../../../test/support/random.ts';
 import { seedsToRun } from '../../../test/support/seeds.ts';
 import { historySentence, patchReport, stateText } from '../src/description/index.ts';
 import { startFleet } from './support/fleet.ts';
-import { kernelFlaws, type Server } from './support/updates/server.ts';
+import { kernelDefects, type Server } from './support/updates/server.ts';
 import { Site } from './support/updates/site.ts';
 import { updates } from './support/updates/updates.ts';
 
@@ -125,7 +125,7 @@ test("an operator request reboots a host with pending updates, and installs noth
   assert.deepEqual(site.acts, ['web-1 reboots']);
 });
 
-for (const flaw of kernelFlaws) {
+for (const flaw of kernelDefects) {
   test(`a kernel that ${flaw} is abandoned and blocked, and the next one rolls out automatically`, async (t) => {
     const { site, fleet } = await startSite(t, { ...ownCanary, canaryForMs: minuteMs });
     site.release('linux', 'v2', flaw);

@@ -174,7 +174,7 @@ export class Mirror implements AsyncDisposable {
       return `Redis did not reach revision ${revision} within ${timeoutMs} ms (it is at ${this.#revision})${why}`;
     };
     const waited = this.#waiters.wait(revision, { signal, timeoutMs, late });
-    this.#askProgress();
+    this.#requestProgress();
     await waited;
   }
 
@@ -366,7 +366,7 @@ export class Mirror implements AsyncDisposable {
     this.#state = 'live';
     this.#staleSince = undefined;
     this.#reached(revision);
-    this.#askProgress();
+    this.#requestProgress();
   }
 
   #reached(revision: number): void {
@@ -374,7 +374,7 @@ export class Mirror implements AsyncDisposable {
     this.#waiters.reached(this.#revision);
   }
 
-  #askProgress(): void {
+  #requestProgress(): void {
     this.#waiters.ask(() => (this.#state === 'live' ? this.#watch : undefined));
   }
 }

@@ -2,7 +2,7 @@ import { ClosedError, compare, LeaseLostError, op, pause, type Session } from '@
 import { invalid, LinkedController } from '@lockstep/client/internal';
 import { ReplacedError } from './errors.ts';
 import { checkedCount, checkedId, checkedName } from './name.ts';
-import { type Entrant, Layout, type Round } from './round.ts';
+import { type Entrant, BarrierKeys, type Round } from './round.ts';
 import { type Snapshot, snapshotOf, snapshotReads, snapshots } from './snapshot.ts';
 import { Visit } from './visit.ts';
 import { unlessAborted, type WaitOptions, withTimeout } from './wait.ts';
@@ -32,7 +32,7 @@ export class DoubleBarrier {
   readonly #session: Session;
   readonly #id: string;
   readonly #count: number;
-  readonly #layout: Layout;
+  readonly #layout: BarrierKeys;
   #entries = 0;
 
   /** @throws InvalidError if the name or ID is invalid, or the count is not a positive integer. */
@@ -41,7 +41,7 @@ export class DoubleBarrier {
     this.name = checkedName(name);
     this.#id = checkedId(id);
     this.#count = checkedCount(count);
-    this.#layout = new Layout(this.name);
+    this.#layout = new BarrierKeys(this.name);
   }
 
   /**
@@ -79,8 +79,8 @@ export class DoubleBarrier {
 
   async #roundStarted(own: Entrant, entered: Snapshot, signal: AbortSignal): Promise<Visit> {
     const { client } = this.#session;
-    const atOnce = await this.#checkRound(entered, own, signal);
-    if (atOnce !== undefined) return atOnce;
+    const immediate = await this.#checkRound(entered, own, signal);
+    if (immediate !== undefined) return immediate;
     const following = snapshots(client, this.#layout.ranges, { signal, after: entered });
     for await (const next of following) {
       const visit = await this.#checkRound(next, own, signal);

@@ -34,7 +34,7 @@ interface Waiter {
   readonly reject: (reason: unknown) => void;
 }
 
-interface Written {
+interface WrittenEntry {
   readonly session: Session;
   readonly revision: number;
 }
@@ -175,8 +175,8 @@ export class Membership<Value> implements AsyncDisposable {
   }
 
   /** Restores and updates the entry until the membership ends, then deletes the entry. Never rejects. */
-  async #maintain(first: Written): Promise<void> {
-    let written: Written | undefined = first;
+  async #maintain(first: WrittenEntry): Promise<void> {
+    let written: WrittenEntry | undefined = first;
     let failures = 0;
     // A backup can contain an earlier process's entry with this id, which must not be mistaken for
     // a replacement.
@@ -212,7 +212,7 @@ export class Membership<Value> implements AsyncDisposable {
   }
 
   /** Resolves when the entry was deleted or must be written again. @throws ReplacedError. */
-  async #watchEntry({ session, revision }: Written): Promise<'gone' | 'outdated'> {
+  async #watchEntry({ session, revision }: WrittenEntry): Promise<'gone' | 'outdated'> {
     if (this.#pendingValue !== undefined) return 'outdated';
     const wake = new AbortController();
     this.#wake = () => wake.abort();
@@ -253,7 +253,7 @@ export class Membership<Value> implements AsyncDisposable {
    * Writes the latest value.
    * @param revision the revision of the last write, if the entry still exists.
    */
-  async #write(revision: number | undefined): Promise<Written> {
+  async #write(revision: number | undefined): Promise<WrittenEntry> {
     const session = await this.#liveSession();
     const waiters = [...this.#waiters];
     const value = this.#pendingValue ?? this.#value;

@@ -26,7 +26,7 @@ export interface Round {
  *     <name>/round       the participants of the current or last round
  *     <name>/left/<id>   a participant of that round that has left; the value is the revision of its entry
  */
-export class Layout {
+export class BarrierKeys {
   readonly round: string;
   readonly #here: string;
   readonly #left: string;

@@ -1,6 +1,6 @@
 import { type CallOptions, type Client, compare, LeaseLostError, op } from '@lockstep/client';
 import { ParticipantLostError, ReplacedError } from './errors.ts';
-import type { Entrant, Layout, Round } from './round.ts';
+import type { Entrant, BarrierKeys, Round } from './round.ts';
 import { type Snapshot, snapshotOf, snapshotReads, snapshots } from './snapshot.ts';
 import { type WaitOptions, withTimeout } from './wait.ts';
 
@@ -11,7 +11,7 @@ export class Visit {
   /** The IDs of all participants in the round, in the order they entered. */
   readonly participants: readonly string[];
   readonly #client: Client;
-  readonly #layout: Layout;
+  readonly #layout: BarrierKeys;
   readonly #round: Round;
   readonly #own: Entrant;
   /** True after the first attempt to leave, which may have succeeded without a response. */
@@ -20,7 +20,7 @@ export class Visit {
   #leftAt: Snapshot | undefined;
 
   /** @internal Use `doubleBarrier.enter`. */
-  constructor(client: Client, layout: Layout, round: Round, own: Entrant) {
+  constructor(client: Client, layout: BarrierKeys, round: Round, own: Entrant) {
     this.#client = client;
     this.#layout = layout;
     this.#round = round;

@@ -259,8 +259,8 @@ test('members restore deleted entries with random delays', async (t) => {
   assert.equal(backAt.length, 40);
   const spread = Math.max(...backAt) - Math.min(...backAt);
   assert.ok(spread > 500 && Math.max(...backAt) - from <= 1_000, `within ${spread} ms`);
-  const atOnce = backAt.filter((at) => at - (backAt[0] ?? 0) < 100).length;
-  assert.ok(atOnce <= 12, `${atOnce} within 100 ms`);
+  const simultaneous = backAt.filter((at) => at - (backAt[0] ?? 0) < 100).length;
+  assert.ok(simultaneous <= 12, `${simultaneous} within 100 ms`);
   // The same applies after their leases were revoked.
   backAt.splice(0);
   for (const lease of await observer.leases.list()) await observer.leases.revoke(lease);

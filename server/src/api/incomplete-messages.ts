@@ -67,7 +67,7 @@ export function limitIncompleteMessages(
   });
 }
 
-const nothing = Buffer.alloc(0);
+const emptyBuffer = Buffer.alloc(0);
 
 /**
  * Follows the frames of a WebSocket before `ws` reads them. Counts the received bytes of an incomplete message, and
@@ -76,9 +76,9 @@ const nothing = Buffer.alloc(0);
 export class FrameScanner {
   #bytes = 0;
   /** The start of a frame header that continues in the next chunk. */
-  #header = nothing;
+  #header = emptyBuffer;
   /** Payload bytes of the current frame that are still to come. */
-  #left = 0;
+  #remaining = 0;
   /** Whether the message has further frames after the current one. */
   #continues = false;
   /** The mask for the next payload bytes; 0 if the frame is left as it is. */
@@ -88,11 +88,11 @@ export class FrameScanner {
   receive(chunk: Buffer): number {
     const all = this.#header.length === 0 ? chunk : Buffer.concat([this.#header, chunk]);
     this.#bytes += chunk.length;
-    this.#header = nothing;
+    this.#header = emptyBuffer;
     let view: DataView | undefined;
     let at = 0;
     while (at < all.length) {
-      if (this.#left === 0) {
+      if (this.#remaining === 0) {
         const size = headerBytes(all, at);
         if (at + size > all.length) {
           this.#header = Buffer.from(all.subarray(at));
@@ -101,17 +101,17 @@ export class FrameScanner {
         this.#startFrame(all, at);
         at += size;
         // After a split header, `all` is only a copy of what `ws` reads.
-        const unmasks = this.#left >= unmaskedBytesMin && all === chunk;
+        const unmasks = this.#remaining >= unmaskedBytesMin && all === chunk;
         this.#mask = unmasks ? takeMask(all, at - maskBytes) : 0;
       }
-      const taken = Math.min(this.#left, all.length - at);
+      const taken = Math.min(this.#remaining, all.length - at);
       if (this.#mask !== 0) {
         view ??= new DataView(all.buffer, all.byteOffset, all.length);
         this.#mask = applyMask(view, at, at + taken, this.#mask);
       }
-      this.#left -= taken;
+      this.#remaining -= taken;
       at += taken;
-      if (this.#left === 0 && !this.#continues) this.#bytes = all.length - at;
+      if (this.#remaining === 0 && !this.#continues) this.#bytes = all.length - at;
     }
     return this.#bytes;
   }
@@ -120,7 +120,7 @@ export class FrameScanner {
     const first = bytes.readUInt8(at);
     const isControl = (first & 0xf) >= firstControlOpcode;
     if (!isControl) this.#continues = first < finalBit;
-    this.#left = payloadBytes(bytes, at);
+    this.#remaining = payloadBytes(bytes, at);
   }
 }
 

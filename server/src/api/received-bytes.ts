@@ -1,7 +1,7 @@
 import { ByteBudget } from './byte-budget.ts';
 
 /** Receiving this many bytes takes a few milliseconds. */
-const turnBytesMax = 1024 * 1024;
+const iterationBytesMax = 1024 * 1024;
 /** Paused streams to resume per event loop iteration. Each reads at least one 64 KiB chunk. */
 const resumedMax = 16;
 
@@ -13,7 +13,7 @@ export interface PausableStream {
 /** The received bytes of incomplete requests. */
 export class ReceivedBytes extends ByteBudget {
   readonly #paused = new Set<PausableStream>();
-  #turnBytes = 0;
+  #iterationBytes = 0;
   #isScheduled = false;
 
   /**
@@ -21,8 +21,8 @@ export class ReceivedBytes extends ByteBudget {
    * iteration, so that other clients' requests get read.
    */
   pace(stream: PausableStream, bytes: number): void {
-    this.#turnBytes += bytes;
-    if (this.#turnBytes >= turnBytesMax) {
+    this.#iterationBytes += bytes;
+    if (this.#iterationBytes >= iterationBytesMax) {
       stream.pause();
       this.#paused.add(stream);
     }
@@ -32,12 +32,12 @@ export class ReceivedBytes extends ByteBudget {
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    setImmediate(this.#startTurn);
+    setImmediate(this.#startIteration);
   }
 
-  readonly #startTurn = (): void => {
+  readonly #startIteration = (): void => {
     this.#isScheduled = false;
-    this.#turnBytes = 0;
+    this.#iterationBytes = 0;
     let left = resumedMax;
     for (const stream of this.#paused) {
       if (left-- === 0) break;

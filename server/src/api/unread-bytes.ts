@@ -3,7 +3,7 @@ import { ByteBudget } from './byte-budget.ts';
 /** It takes less than a millisecond to encode a smaller response. */
 export const largeBytes = 64 * 1024;
 /** Bytes to send per event loop iteration, which takes a few milliseconds. The rest waits. */
-const turnBytesMax = 1024 * 1024;
+const iterationBytesMax = 1024 * 1024;
 /** Waiting callers to resume per iteration. */
 const resumedMax = 64;
 
@@ -13,7 +13,7 @@ const resumedMax = 64;
  */
 export class UnreadBytes extends ByteBudget {
   readonly #waiting = new Set<() => void>();
-  #turnBytes = 0;
+  #iterationBytes = 0;
   /** When this iteration's first bytes were added, by `performance.now()`. */
   #begunAt = 0;
   #isScheduled = false;
@@ -24,13 +24,13 @@ export class UnreadBytes extends ByteBudget {
   }
 
   get #isFull(): boolean {
-    return this.isUsedUp || this.#turnBytes >= turnBytesMax;
+    return this.isUsedUp || this.#iterationBytes >= iterationBytesMax;
   }
 
   override add(bytes: number): void {
     super.add(bytes);
-    this.#turnBytes += bytes;
-    if (this.#turnBytes >= largeBytes) this.#schedule();
+    this.#iterationBytes += bytes;
+    if (this.#iterationBytes >= largeBytes) this.#schedule();
   }
 
   override release(bytes: number): void {
@@ -54,21 +54,21 @@ export class UnreadBytes extends ByteBudget {
   room(bytes: number, isGone = () => false): Promise<void> | undefined {
     if (bytes < largeBytes) return undefined;
     if (!this.#isFull) {
-      this.#takeTurn();
+      this.#claimIteration();
       return undefined;
     }
     return new Promise((resolve) => {
       const retry = (): void => {
         if (isGone() || !this.hasRoom(retry)) return;
-        this.#takeTurn();
+        this.#claimIteration();
         resolve();
       };
       this.hasRoom(retry);
     });
   }
 
-  #takeTurn(): void {
-    this.#turnBytes = turnBytesMax;
+  #claimIteration(): void {
+    this.#iterationBytes = iterationBytesMax;
     this.#schedule();
   }
 
@@ -76,19 +76,19 @@ export class UnreadBytes extends ByteBudget {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
     this.#begunAt = performance.now();
-    setImmediate(this.#endTurn);
+    setImmediate(this.#endIteration);
   }
 
-  readonly #endTurn = (): void => {
+  readonly #endIteration = (): void => {
     // Small requests need several iterations, so pause for as long as the sending took.
-    const pauseMs = this.#turnBytes < turnBytesMax ? 0 : performance.now() - this.#begunAt;
-    if (pauseMs > 0 && this.#waiting.size > 0) setTimeout(this.#startTurn, pauseMs);
-    else this.#startTurn();
+    const pauseMs = this.#iterationBytes < iterationBytesMax ? 0 : performance.now() - this.#begunAt;
+    if (pauseMs > 0 && this.#waiting.size > 0) setTimeout(this.#startIteration, pauseMs);
+    else this.#startIteration();
   };
 
-  readonly #startTurn = (): void => {
+  readonly #startIteration = (): void => {
     this.#isScheduled = false;
-    this.#turnBytes = 0;
+    this.#iterationBytes = 0;
     let left = resumedMax;
     for (const retry of this.#waiting) {
       if (this.#isFull || left-- === 0) break;

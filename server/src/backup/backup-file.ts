@@ -40,7 +40,7 @@ export interface BackupRead {
  * @throws BackupError with the file and offset, or a system error if the file cannot be read.
  */
 export function readBackup(file: string, onChunk?: (chunk: Uint8Array) => void): BackupRead {
-  const descriptor = opened(file);
+  const descriptor = openBackupFile(file);
   try {
     const readable = readableFile(file, descriptor);
     if (isDatabase(readable)) return readEtcdSnapshot(readable, onChunk);
@@ -76,7 +76,7 @@ export function readBackup(file: string, onChunk?: (chunk: Uint8Array) => void):
   }
 }
 
-function opened(file: string): number {
+function openBackupFile(file: string): number {
   try {
     if (!statSync(file).isFile()) throw new Error('it is not a regular file');
     return openSync(file, 'r');

@@ -3,7 +3,7 @@ import { isTombstone, type KeyValue } from '../core/model.ts';
 import { decodeChange } from '../core/raft/membership.ts';
 import { lockDirectory } from '../io/directory-lock.ts';
 import { SystemDisk } from '../io/system-disk.ts';
-import { buildOf, restored } from '../member/bootstrap.ts';
+import { buildOf, restoreMachine } from '../member/bootstrap.ts';
 import { readDataDirectory } from '../storage/data-directory.ts';
 import type { StorageIdentity } from '../storage/identity.ts';
 import {
@@ -43,7 +43,7 @@ export async function readLogWrites(dataDir: string, from: number): Promise<Writ
   const lock = await lockDirectory(location);
   try {
     const snapshot = snapshotBefore(disk, identity, from);
-    const machine = restored(snapshot, buildOf({}));
+    const machine = restoreMachine(snapshot, buildOf({}));
     const { entries } = recoverLog(disk, identity, snapshot.meta.index);
     const writes: LogWrites[] = [];
     for (const { index, kind, payload } of entries) {

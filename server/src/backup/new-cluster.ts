@@ -32,7 +32,7 @@ function bumpToClock(revision: number, wallMs: number): number {
 }
 
 /** Returns the IDs for a new single-member cluster. They are unique to the data directory. */
-export function soleIds(
+export function singleMemberIds(
   member: InitialMember,
   formerClusterId: string,
   directoryId: string,
@@ -41,7 +41,7 @@ export function soleIds(
   return { clusterId, memberIds: [memberIdOf(member, clusterId)] };
 }
 
-export interface StateMark {
+export interface StateFingerprint {
   readonly clusterId: string;
   readonly index: number;
   readonly term: number;
@@ -57,7 +57,7 @@ export interface StateMark {
 export function restoredIds(
   members: readonly InitialMember[],
   token: string,
-  state: StateMark & { readonly revisionBump: number },
+  state: StateFingerprint & { readonly revisionBump: number },
 ): { readonly clusterId: string; readonly memberIds: readonly string[] } {
   const { index, term, hash, chunkBytes, revisionBump } = state;
   const from = [state.clusterId, index, term, hash, chunkBytes, revisionBump].join(' ');

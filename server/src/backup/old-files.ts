@@ -16,15 +16,15 @@ import { join } from 'node:path';
 import { directoryFailed, SystemDisk } from '../io/system-disk.ts';
 import { clearUnfinished, identityFile, readDataDirectory } from '../storage/data-directory.ts';
 import { IncompleteDataError } from '../storage/errors.ts';
-import { gaveWayFile } from '../storage/gave-way.ts';
+import { supersededFile } from '../storage/gave-way.ts';
 
-export function oldFilesOf(dataDir: string): string {
+export function oldDirectoryOf(dataDir: string): string {
   return join(dataDir, 'old');
 }
 
 /** Returns true if a recovery was interrupted while it replaced a member's files. @throws DataDirectoryError */
 export function isBeingReplaced(dataDir: string): boolean {
-  if (!fs.existsSync(join(oldFilesOf(dataDir), identityFile))) return false;
+  if (!fs.existsSync(join(oldDirectoryOf(dataDir), identityFile))) return false;
   if (!fs.existsSync(join(dataDir, identityFile))) return true;
   return readDataDirectory(new SystemDisk(dataDir, 'read'))?.complete === false;
 }
@@ -36,10 +36,10 @@ export function isBeingReplaced(dataDir: string): boolean {
 export function setAside(dataDir: string): string | undefined {
   const identity = fs.existsSync(join(dataDir, identityFile)) ? [identityFile] : [];
   if (identity.length === 0 && logAndSnapshots(dataDir).length === 0) {
-    fs.rmSync(join(dataDir, gaveWayFile), { force: true });
+    fs.rmSync(join(dataDir, supersededFile), { force: true });
     return undefined;
   }
-  const old = oldFilesOf(dataDir);
+  const old = oldDirectoryOf(dataDir);
   if (fs.existsSync(old) && fs.readdirSync(old).length > 0) {
     let number = 1;
     while (fs.existsSync(`${old}-${number}`)) number++;
@@ -47,26 +47,26 @@ export function setAside(dataDir: string): string | undefined {
   }
   fs.mkdirSync(old, { recursive: true, mode: 0o700 });
   move(identity, dataDir, old);
-  move(filesBesideIdentity(dataDir), dataDir, old);
+  move(filesExceptIdentity(dataDir), dataDir, old);
   return old;
 }
 
 /** Reverts {@link setAside} and removes the new files. */
 export function putBack(dataDir: string): void {
-  const old = oldFilesOf(dataDir);
+  const old = oldDirectoryOf(dataDir);
   if (fs.existsSync(join(dataDir, identityFile))) {
     clearUnfinished(new SystemDisk(dataDir));
     syncDirectory(dataDir);
     fs.unlinkSync(join(dataDir, identityFile));
     syncDirectory(dataDir);
   }
-  move(filesBesideIdentity(old), old, dataDir);
+  move(filesExceptIdentity(old), old, dataDir);
   move([identityFile], old, dataDir);
   fs.rmdirSync(old);
 }
 
 /** An operator often restores or recovers as root, but the member runs as the owner of its directory. */
-export function giveToOwner(dataDir: string): void {
+export function restoreOwnership(dataDir: string): void {
   const { uid, gid } = fs.statSync(dataDir);
   if (process.getuid?.() !== 0 || uid === 0) return;
   for (const name of [identityFile, 'lock.info', 'old', ...logAndSnapshots(dataDir)]) {
@@ -75,8 +75,8 @@ export function giveToOwner(dataDir: string): void {
   }
 }
 
-function filesBesideIdentity(directory: string): string[] {
-  const note = fs.existsSync(join(directory, gaveWayFile)) ? [gaveWayFile] : [];
+function filesExceptIdentity(directory: string): string[] {
+  const note = fs.existsSync(join(directory, supersededFile)) ? [supersededFile] : [];
   return [...logAndSnapshots(directory), ...note];
 }
 
@@ -120,7 +120,7 @@ function checkFinished(disk: SystemDisk): void {
   if (isBeingReplaced(location)) {
     throw new Error(
       `recovery of the member in ${location} was interrupted, and its original files are ` +
-        `in ${oldFilesOf(location)}. Run "lockstep member recover" again, or the restore (either ` +
+        `in ${oldDirectoryOf(location)}. Run "lockstep member recover" again, or the restore (either ` +
         'one moves the files back first), or remove both directories to start with no data',
     );
   }

@@ -12,9 +12,9 @@ import {
   NewClusterState,
   type RevisionBump,
   recordsOf,
-  soleIds,
+  singleMemberIds,
 } from './new-cluster.ts';
-import { giveToOwner, isBeingReplaced, oldFilesOf, putBack } from './old-files.ts';
+import { restoreOwnership, isBeingReplaced, oldDirectoryOf, putBack } from './old-files.ts';
 import { replaceMember, revisionBumpDefault, segmentBytesDefault } from './restore.ts';
 
 export interface RecoverOptions {
@@ -65,7 +65,7 @@ export async function recoverMember(options: RecoverOptions): Promise<Recovery> 
       throw new Error(`${dataDir} is not a member's data directory; specify one with --data-dir`);
     }
     const { identity } = found;
-    const keptAt = oldFilesOf(dataDir);
+    const keptAt = oldDirectoryOf(dataDir);
     const recovered = await open(disk, identity, segmentBytes);
     const { machine } = recovered;
     const end = applyWholeLog(recovered);
@@ -91,7 +91,7 @@ export async function recoverMember(options: RecoverOptions): Promise<Recovery> 
     }
     const directoryId = randomBytes(12).toString('hex');
     const member = { name: identity.name, address: self?.peerAddress ?? '' };
-    const { clusterId, memberIds } = soleIds(member, identity.clusterId, directoryId);
+    const { clusterId, memberIds } = singleMemberIds(member, identity.clusterId, directoryId);
     const [memberId] = memberIds;
     const state = new NewClusterState(recordsOf([member], [memberId]), {
       clusterId: identity.clusterId,
@@ -109,7 +109,7 @@ export async function recoverMember(options: RecoverOptions): Promise<Recovery> 
     return { ...looked, clusterId, memberId, keys, revision };
   } finally {
     await lock.release();
-    giveToOwner(dataDir);
+    restoreOwnership(dataDir);
   }
 }
 

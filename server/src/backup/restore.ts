@@ -16,16 +16,16 @@ import {
   readDataDirectory,
   writeDataDirectory,
 } from '../storage/data-directory.ts';
-import { gaveWayFile } from '../storage/gave-way.ts';
+import { supersededFile } from '../storage/gave-way.ts';
 import { readBackup } from './backup-file.ts';
 import {
   NewClusterState,
   type RevisionBump,
   recordsOf,
   restoredIds,
-  soleIds,
+  singleMemberIds,
 } from './new-cluster.ts';
-import { giveToOwner, isBeingReplaced, putBack, setAside, syncDirectory } from './old-files.ts';
+import { restoreOwnership, isBeingReplaced, putBack, setAside, syncDirectory } from './old-files.ts';
 
 /** Large enough that no revision of the old cluster is reused, as etcd recommends. */
 export const revisionBumpDefault = 1_000_000_000;
@@ -67,7 +67,7 @@ export interface Restored {
 export async function restoreBackup(options: RestoreOptions): Promise<Restored> {
   const { inPlace = false } = options;
   const dataDir = resolve(options.dataDir);
-  if (!inPlace) refuseUsed(dataDir);
+  if (!inPlace) refuseNonEmpty(dataDir);
   const member = restoredMember(options);
   const isNew = !existsSync(dataDir);
   const disk = new SystemDisk(dataDir);
@@ -79,13 +79,13 @@ export async function restoreBackup(options: RestoreOptions): Promise<Restored> 
       keptAt = await replaceMember(disk, member);
     } else {
       // Another restore may have finished in the meantime.
-      refuseUsed(dataDir);
+      refuseNonEmpty(dataDir);
       await makeMember(disk, member).catch(directoryFailed(disk));
     }
     if (isNew) syncDirectory(dirname(dataDir));
   } finally {
     await lock.release();
-    giveToOwner(dataDir);
+    restoreOwnership(dataDir);
   }
   const { clusterId, memberId } = member.identity;
   const { revision, keys } = member.machine.store;
@@ -114,7 +114,7 @@ function restoredMember(options: RestoreOptions): NewMember {
   const directoryId = randomBytes(12).toString('hex');
   const { clusterId, memberIds } =
     inPlace || revisionBump === 'clock'
-      ? soleIds(own, header.clusterId, directoryId)
+      ? singleMemberIds(own, header.clusterId, directoryId)
       : restoredIds(members, options.initialClusterToken, { ...mark, revisionBump });
   const state = new NewClusterState(recordsOf(members, memberIds), {
     // An etcd snapshot has no cluster ID, but the old members must be able to detect the restore.
@@ -179,7 +179,7 @@ export async function makeMember(disk: Disk, what: NewMember): Promise<void> {
     );
   });
   clearUnfinished(disk);
-  if (disk.list().includes(gaveWayFile)) disk.remove(gaveWayFile);
+  if (disk.list().includes(supersededFile)) disk.remove(supersededFile);
   await new Promise<void>((resolve, reject) => {
     const log = { segmentBytes, monotonicMs: () => performance.now(), walFailed: reject };
     createWith(disk, { identity, ...log }, state, (error, made) => {
@@ -195,7 +195,7 @@ const ignoredFiles =
   /^(lock\.(info|sock)|\.writable-\d+|identity\.json\.tmp|gave-way\.txt|lost\+found)$/;
 
 /** @throws Error if the directory contains files other than those of an interrupted restore. */
-function refuseUsed(dataDir: string): void {
+function refuseNonEmpty(dataDir: string): void {
   if (!existsSync(dataDir)) return;
   const names = readdirSync(dataDir).filter((name) => !ignoredFiles.test(name));
   const isUnfinished =

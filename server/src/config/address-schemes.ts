@@ -39,7 +39,7 @@ export function schemeProblems(raw: RawConfig, nameOf: SettingWording): string[]
       const other = url.replace(/^\w+/, isTls ? 'https' : 'http');
       return isTls
         ? `${url} is a plaintext URL, but ${nameOf(certificate)} makes the port TLS-only; use ${other}, or remove ${nameOf(certificate)}`
-        : `${url} requires a certificate; set ${joined(certificates.map(nameOf))}, or use ${other}`;
+        : `${url} requires a certificate; set ${joinWithAnd(certificates.map(nameOf))}, or use ${other}`;
     });
   });
   const { certificates } = ports.client;
@@ -49,7 +49,7 @@ export function schemeProblems(raw: RawConfig, nameOf: SettingWording): string[]
     ...ofPorts,
     ...ofMetrics.map(
       (url) =>
-        `${url} requires a certificate; set ${joined(certificates.map(nameOf))}, or use ${url.replace('https', 'http')}`,
+        `${url} requires a certificate; set ${joinWithAnd(certificates.map(nameOf))}, or use ${url.replace('https', 'http')}`,
     ),
   ];
 }
@@ -58,7 +58,7 @@ export function schemeProblems(raw: RawConfig, nameOf: SettingWording): string[]
  * Returns the host:port of each https metrics URL. The other metrics addresses stay plaintext even
  * if a certificate is configured.
  */
-export function secureMetrics({ metricsListen }: RawConfig): readonly string[] {
+export function tlsMetricsAddresses({ metricsListen }: RawConfig): readonly string[] {
   return urlsIn(metricsListen)
     .filter(isSecure)
     .map(hostPortOf)
@@ -75,6 +75,6 @@ function urlsIn(given: unknown): readonly string[] {
   return text.match(/\bhttps?:\/\/[^\s,"]+/g) ?? [];
 }
 
-function joined(words: readonly string[]): string {
+function joinWithAnd(words: readonly string[]): string {
   return `${words.slice(0, -1).join(', ')} and ${words.at(-1)}`;
 }

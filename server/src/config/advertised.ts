@@ -4,15 +4,15 @@
 import { splitAddress } from './setting-kinds.ts';
 import type { SettingWording } from './settings.ts';
 
-const sources = { advertise: 'listen', peerAdvertise: 'peerListen' } as const;
+const listenKeys = { advertise: 'listen', peerAdvertise: 'peerListen' } as const;
 
 /** Returns an error message if other hosts could not connect to the advertised address. */
 export function wildcardProblem(
-  key: keyof typeof sources,
-  given: { readonly [Key in keyof typeof sources | 'listen' | 'peerListen']?: string | undefined },
+  key: keyof typeof listenKeys,
+  given: { readonly [Key in keyof typeof listenKeys | 'listen' | 'peerListen']?: string | undefined },
   nameOf: SettingWording,
 ): string | undefined {
-  const source = sources[key];
+  const source = listenKeys[key];
   const advertised = given[key];
   if (!isWildcard(advertised ?? given[source] ?? '')) return undefined;
   return advertised === undefined
@@ -33,7 +33,7 @@ export function isLoopback(host: string): boolean {
  * Replaces a wildcard host with the host of `other`, another address of this process, or with
  * 127.0.0.1.
  */
-export function reachable(address: string, other = '127.0.0.1:0'): string {
+export function reachableAddress(address: string, other = '127.0.0.1:0'): string {
   return isWildcard(address) ? `${hostPart(other)}:${portOf(address)}` : address;
 }
 

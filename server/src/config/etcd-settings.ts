@@ -80,7 +80,7 @@ export function mergeSources(
   file: RawConfig = {},
   { given: givenInFile, where, namedBy }: EtcdFile = { given: {} },
 ): MergedSettings {
-  const besideFile = withoutReplaced(options, environment, namedBy);
+  const besideFile = withoutOverridden(options, environment, namedBy);
   const ownFlags: Source = {
     raw: rawFromOptions(besideFile.options),
     nameOf: asFlag,
@@ -114,8 +114,8 @@ export function mergeSources(
     file,
     modeIn(givenInFile),
   );
-  refuseTwice(givenFlags, ownFlags.raw, mode, asGiven);
-  refuseTwice(givenInFile, file, mode, inFile);
+  refuseDuplicates(givenFlags, ownFlags.raw, mode, formatFlag);
+  refuseDuplicates(givenInFile, file, mode, inFile);
   const flags = { ...readEtcd(givenFlags, { mode }), kind: 'flag' as const };
   const variables = {
     ...readEtcd(givenVariables, { mode, say: etcdVariable }),
@@ -128,20 +128,20 @@ export function mergeSources(
   );
   const found = (key: SettingKey): Source | undefined =>
     sources.find(({ raw }) => raw[key] !== undefined);
-  const sayGiven = (name: string): string => {
-    if (givenFlags[name] !== undefined) return asGiven(name);
+  const displayName = (name: string): string => {
+    if (givenFlags[name] !== undefined) return formatFlag(name);
     return givenVariables[name] === undefined ? inFile(name) : etcdVariable(name);
   };
   const selfSigned = selfSignedOf(
     { ...givenInFile, ...givenVariables, ...givenFlags },
     mergeRaw(...sources.map(({ raw }) => raw)),
-    sayGiven,
+    displayName,
   );
   const nameOf: SettingWording = (key) => {
     const source = found(key);
     if (source !== undefined) return source.nameOf(key);
     if (selfSigned.raw[key] === undefined) return asFlag(key);
-    return sayGiven(key.startsWith('peer') ? 'peer-auto-tls' : 'auto-tls');
+    return displayName(key.startsWith('peer') ? 'peer-auto-tls' : 'auto-tls');
   };
   const unknown = unknownVariables(environment).map((name) => `${name} is not a known setting`);
   const merged = mergeRaw(...sources.map(({ raw }) => raw), selfSigned.raw);
@@ -177,7 +177,7 @@ function withClientUrls(sources: readonly Source[], ofEtcd: readonly Source[]): 
  * Drops etcd's flags and environment variables if `--config-file` or `ETCD_CONFIG_FILE` is set.
  * etcd ignores them, so existing systemd units may have some that contradict the file.
  */
-function withoutReplaced(
+function withoutOverridden(
   options: Options,
   environment: Environment,
   namedBy: string | undefined,
@@ -186,7 +186,7 @@ function withoutReplaced(
   const names = [...etcdReaders.keys()];
   const [flags, variables] = [new Set(names.map(optionName)), new Set(names.map(etcdVariable))];
   const ignored = [
-    ...names.filter((name) => options[optionName(name)] !== undefined).map(asGiven),
+    ...names.filter((name) => options[optionName(name)] !== undefined).map(formatFlag),
     ...[...variables].filter((name) => Boolean(environment[name])),
   ].filter((name) => name !== namedBy);
   const warning =
@@ -207,7 +207,7 @@ function withoutNames<Value>(
 }
 
 /** @throws ConfigError */
-function refuseTwice(
+function refuseDuplicates(
   given: EtcdGiven,
   own: RawConfig,
   mode: unknown,
@@ -290,7 +290,7 @@ function optionName(name: string): string {
   return name.replace(/-([a-z0-9])/g, (_, letter: string) => letter.toUpperCase());
 }
 
-function asGiven(name: string): string {
+function formatFlag(name: string): string {
   return `--${name}`;
 }
 
@@ -312,7 +312,7 @@ export function rawFromEtcd(given: EtcdGiven, reading: EtcdReading = {}): EtcdSe
 
 function readEtcd(
   given: EtcdGiven,
-  { say = asGiven, mode = given[modeFlag] }: EtcdReading,
+  { say = formatFlag, mode = given[modeFlag] }: EtcdReading,
 ): EtcdSettings & Pick<Source, 'nameOf'> {
   const raw: { [Key in SettingKey]?: unknown } = {};
   const names = new Map<string, string>();

@@ -12,16 +12,16 @@ import type { RawConfig, SettingKey } from './settings.ts';
 import { booleanOf, durationMs } from './units.ts';
 
 /** The result of translating a flag. Its messages are printed after the flag's name. */
-interface Meaning {
+interface Translation {
   readonly set?: RawConfig;
   readonly warning?: string;
   readonly problem?: string;
 }
 
 /** @param mode the auto-compaction mode, which determines the unit of the retention. */
-type Reader = (value: string, mode: unknown) => Meaning;
+type FlagReader = (value: string, mode: unknown) => Translation;
 
-const shared: Readonly<Record<(typeof etcdSharedFlags)[number], SettingKey>> = {
+const sharedFlags: Readonly<Record<(typeof etcdSharedFlags)[number], SettingKey>> = {
   name: 'name',
   'data-dir': 'dataDir',
   'initial-cluster': 'initialCluster',
@@ -54,7 +54,7 @@ const shared: Readonly<Record<(typeof etcdSharedFlags)[number], SettingKey>> = {
   'host-whitelist': 'hostWhitelist',
 };
 
-const settings: Readonly<Record<(typeof etcdSettingFlags)[number], Reader>> = {
+const settings: Readonly<Record<(typeof etcdSettingFlags)[number], FlagReader>> = {
   'listen-client-urls': clientUrls,
   // `withHttpUrls` adds them to the client URLs.
   'listen-client-http-urls': () => ({}),
@@ -71,25 +71,25 @@ const settings: Readonly<Record<(typeof etcdSettingFlags)[number], Reader>> = {
   'corrupt-check-time': corruptCheck,
   'experimental-corrupt-check-time': corruptCheck,
   cors: (value) => ({ set: { allowOrigins: value } }),
-  debug: whether((isOn) => (isOn ? { set: { logLevel: 'debug' } } : {})),
+  debug: booleanFlag((isOn) => (isOn ? { set: { logLevel: 'debug' } } : {})),
   // `self-signed.ts` reads these.
-  'auto-tls': whether(() => ({})),
-  'peer-auto-tls': whether(() => ({})),
+  'auto-tls': booleanFlag(() => ({})),
+  'peer-auto-tls': booleanFlag(() => ({})),
   'self-signed-cert-validity': (value) =>
     /^\d{1,3}$/.test(value) ? {} : { problem: `is "${value}"; expected a number of years` },
   'config-file': () => ({}),
 };
 
-const fixed: Readonly<Record<(typeof etcdFlagsWithFixedValue)[number], Reader>> = {
-  'strict-reconfig-check': always(
+const fixedFlags: Readonly<Record<(typeof etcdFlagsWithFixedValue)[number], FlagReader>> = {
+  'strict-reconfig-check': fixedTo(
     true,
     'membership changes that would break quorum are always rejected',
   ),
-  'pre-vote': always(true, 'members always use pre-vote'),
-  'initial-election-tick-advance': always(true, 'a single member always elects itself immediately'),
-  'unsafe-no-fsync': always(false, 'every write is synced to disk before it is acknowledged'),
-  'enable-v2': always(false, 'only the v3 API is supported'),
-  'enable-grpc-gateway': always(true, 'the JSON API is always enabled'),
+  'pre-vote': fixedTo(true, 'members always use pre-vote'),
+  'initial-election-tick-advance': fixedTo(true, 'a single member always elects itself immediately'),
+  'unsafe-no-fsync': fixedTo(false, 'every write is synced to disk before it is acknowledged'),
+  'enable-v2': fixedTo(false, 'only the v3 API is supported'),
+  'enable-grpc-gateway': fixedTo(true, 'the JSON API is always enabled'),
   metrics: (value) =>
     value === 'basic' ? {} : { warning: 'has no effect: /metrics always includes all metrics' },
   proxy: (value) =>
@@ -117,20 +117,20 @@ const fixed: Readonly<Record<(typeof etcdFlagsWithFixedValue)[number], Reader>> 
 const bcryptCost = 10;
 
 /** A reader for each flag. Where two flags set the same setting, the later one here takes precedence, as in etcd. */
-export const etcdReaders: ReadonlyMap<string, Reader> = new Map<string, Reader>([
-  ...Object.entries(shared).map(([name, key]): [string, Reader] => [
+export const etcdReaders: ReadonlyMap<string, FlagReader> = new Map<string, FlagReader>([
+  ...Object.entries(sharedFlags).map(([name, key]): [string, FlagReader] => [
     name,
     (value) => ({ set: { [key]: value } }),
   ]),
   ['log-level', logLevel],
   ['initial-cluster', initialCluster],
   ...Object.entries(settings),
-  ...Object.entries(fixed),
-  ...Object.entries(etcdIdleFlags).map(([name, why]): [string, Reader] => [
+  ...Object.entries(fixedFlags),
+  ...Object.entries(etcdIdleFlags).map(([name, why]): [string, FlagReader] => [
     name,
     (value) => (isOff(name, value) ? {} : { warning: `has no effect: ${why}` }),
   ]),
-  ...Object.entries(etcdRefusedFlags).map(([name, why]): [string, Reader] => [
+  ...Object.entries(etcdRefusedFlags).map(([name, why]): [string, FlagReader] => [
     name,
     (value) => (isOff(name, value) ? {} : { problem: `is not supported: ${why}` }),
   ]),
@@ -141,7 +141,7 @@ function isOff(name: string, value: string): boolean {
 }
 
 /** The first URL becomes `listen`, the others `alsoListen`. */
-function clientUrls(value: string): Meaning {
+function clientUrls(value: string): Translation {
   const urls = urlsOf(value);
   const problem = firstProblem(urls);
   if (problem !== undefined) return { problem };
@@ -149,7 +149,7 @@ function clientUrls(value: string): Meaning {
   return { set: { listen: first, alsoListen: others } };
 }
 
-function metricsUrls(value: string): Meaning {
+function metricsUrls(value: string): Translation {
   const urls = urlsOf(value);
   const problem = firstProblem(urls);
   return problem === undefined ? { set: { metricsListen: urls } } : { problem };
@@ -161,7 +161,7 @@ function firstProblem(urls: readonly string[]): string | undefined {
 }
 
 /** Reads a setting that takes one address here but a list of URLs in etcd. */
-function oneUrl(key: SettingKey): Reader {
+function oneUrl(key: SettingKey): FlagReader {
   return (value) => {
     const urls = urlsOf(value);
     const problem = firstProblem(urls);
@@ -175,7 +175,7 @@ function oneUrl(key: SettingKey): Reader {
 }
 
 /** Keeps one URL of each member, which may have several in etcd. */
-function initialCluster(value: string): Meaning {
+function initialCluster(value: string): Translation {
   const urls = new Map<string, string[]>();
   for (const entry of urlsOf(value)) {
     const [, name = '', url = ''] = /^([^=]+)=(\w+:\/\/.*)$/.exec(entry) ?? [];
@@ -191,14 +191,14 @@ function initialCluster(value: string): Meaning {
 }
 
 function mostReachable(urls: readonly string[]): string {
-  return urls.find(isOwnAddress) ?? urls.find(isNoLoopback) ?? urls[0] ?? '';
+  return urls.find(isOwnAddress) ?? urls.find(isNonLoopback) ?? urls[0] ?? '';
 }
 
 function isOwnAddress(url: string): boolean {
-  return isNoLoopback(url) && !['0.0.0.0', '::'].includes(hostOf(url));
+  return isNonLoopback(url) && !['0.0.0.0', '::'].includes(hostOf(url));
 }
 
-function isNoLoopback(url: string): boolean {
+function isNonLoopback(url: string): boolean {
   return !isLoopback(hostOf(url));
 }
 
@@ -221,7 +221,7 @@ function urlProblem(url: string): string | undefined {
   return typeof address === 'string' ? undefined : address.problem;
 }
 
-function quota(value: string): Meaning {
+function quota(value: string): Translation {
   // As in etcd, 0 means the default.
   if (value === '0') return {};
   if (!/^-\d+$/.test(value)) return { set: { quotaBytes: value } };
@@ -232,7 +232,7 @@ function quota(value: string): Meaning {
  * The retention is a duration or a number of revisions, depending on the mode; 0 keeps all history. As in
  * etcd, a duration without a unit is in hours.
  */
-function retention(value: string, mode: unknown): Meaning {
+function retention(value: string, mode: unknown): Translation {
   if (String(mode).trim().toLowerCase() === 'revision') {
     return { set: { autoCompactionRevisions: value === '0s' ? 0 : value } };
   }
@@ -243,11 +243,11 @@ function retention(value: string, mode: unknown): Meaning {
 }
 
 /** etcd's levels `dpanic` and `panic` end the process, as `fatal` does here. */
-function logLevel(value: string): Meaning {
+function logLevel(value: string): Translation {
   return { set: { logLevel: /^d?panic$/i.test(value) ? 'fatal' : value } };
 }
 
-function corruptCheck(value: string): Meaning {
+function corruptCheck(value: string): Translation {
   // In an etcd configuration file, a bare number means nanoseconds.
   const ms = durationMs(/^\d+$/.test(value) ? `${value}ns` : value);
   if (ms === undefined) return { problem: `is "${value}"; use a duration such as 4h` };
@@ -257,11 +257,11 @@ function corruptCheck(value: string): Meaning {
   };
 }
 
-function always(which: boolean, what: string): Reader {
-  return whether((isOn) => (isOn === which ? {} : { warning: `has no effect: ${what}` }));
+function fixedTo(which: boolean, what: string): FlagReader {
+  return booleanFlag((isOn) => (isOn === which ? {} : { warning: `has no effect: ${what}` }));
 }
 
-function whether(meaning: (isOn: boolean) => Meaning): Reader {
+function booleanFlag(meaning: (isOn: boolean) => Translation): FlagReader {
   return (value) => {
     const isOn = booleanOf(value);
     return isOn === undefined ? { problem: `is "${value}"; use true or false` } : meaning(isOn);

@@ -15,7 +15,7 @@ interface JoinSettings {
 }
 
 /** Collects problems and warnings. `nameOf` returns the name of a setting as it appears in messages. */
-export interface Found {
+export interface Diagnostics {
   readonly problems: string[];
   readonly warnings: string[];
   readonly nameOf: SettingWording;
@@ -25,9 +25,9 @@ export interface Found {
  * Returns the peer addresses of the cluster to join, or undefined if the member starts a new
  * cluster. The list is empty when using DNS discovery.
  */
-export function joinOf(
+export function joinAddressesOf(
   given: JoinSettings,
-  { problems, warnings, nameOf }: Found,
+  { problems, warnings, nameOf }: Diagnostics,
 ): readonly string[] | undefined {
   const { name, join, initialCluster, initialClusterState, discoverySrv } = given;
   if (discoverySrv === undefined && given.discoverySrvName !== undefined) {
@@ -68,7 +68,7 @@ export function checkCluster(
     readonly isAdvertised: boolean;
     readonly isNew: boolean;
   },
-  { problems, warnings, nameOf }: Found,
+  { problems, warnings, nameOf }: Diagnostics,
 ): void {
   const { peerAdvertise, isAdvertised, isNew } = place;
   const flag = nameOf('initialCluster');

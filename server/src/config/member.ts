@@ -1,16 +1,16 @@
 /** The configuration of a member. */
 import { limits } from '@lockstep/client/protocol';
-import { schemeProblems, secureMetrics } from './address-schemes.ts';
+import { schemeProblems, tlsMetricsAddresses } from './address-schemes.ts';
 import {
   hostPart,
   isLoopback,
   isWildcard,
   portOf,
-  reachable,
+  reachableAddress,
   wildcardProblem,
 } from './advertised.ts';
 import { ConfigError } from './config-error.ts';
-import { checkCluster, type Found, joinOf } from './initial-cluster.ts';
+import { checkCluster, type Diagnostics, joinAddressesOf } from './initial-cluster.ts';
 import { type ClusterEntry, isSameAddress, splitAddress } from './setting-kinds.ts';
 import type { AuthConfig } from './settings.ts';
 import {
@@ -19,7 +19,7 @@ import {
   defaults,
   type InitialClusterState,
   type LogLevel,
-  parsedSettings,
+  parseSettings,
   type RawConfig,
   type SettingWording,
 } from './settings.ts';
@@ -118,23 +118,23 @@ export function resolveConfig(
   heapBytesMax = Number.POSITIVE_INFINITY,
   nameOf: SettingWording = asFlag,
 ): MemberConfig {
-  const given = parsedSettings(raw, nameOf);
+  const given = parseSettings(raw, nameOf);
   const problems: string[] = [];
   const warnings: string[] = [];
   const peerListen = given.peerListen ?? nextPort(given.listen, problems, nameOf);
   const advertised = given.peerAdvertise ?? ownEntry(given, peerListen);
-  const peerAdvertise = asListed(reachable(advertised ?? peerListen), given);
+  const peerAdvertise = listedAddress(reachableAddress(advertised ?? peerListen), given);
   const own = {
     listen: given.listen,
-    advertise: reachable(given.advertise ?? given.listen, peerAdvertise),
+    advertise: reachableAddress(given.advertise ?? given.listen, peerAdvertise),
     peerListen,
     peerAdvertise,
   };
-  const asked: Found = { problems, warnings, nameOf };
-  const ofGateway = upstreamKeys.find((key) => raw[key] !== undefined);
-  if (ofGateway !== undefined) {
+  const asked: Diagnostics = { problems, warnings, nameOf };
+  const gatewayOnlyKey = upstreamKeys.find((key) => raw[key] !== undefined);
+  if (gatewayOnlyKey !== undefined) {
     problems.push(
-      `${nameOf(ofGateway)} applies only to gateways; a member has no upstream cluster`,
+      `${nameOf(gatewayOnlyKey)} applies only to gateways; a member has no upstream cluster`,
     );
   }
   const isLimited =
@@ -146,13 +146,13 @@ export function resolveConfig(
         `${nameOf('archiveRetentionMs')} or ${nameOf('archiveBytes')} (0 disables the archive)`,
     );
   }
-  const join = joinOf(given, asked);
+  const join = joinAddressesOf(given, asked);
   const isDiscovered = given.discoverySrv !== undefined;
   const ownOnly = isDiscovered ? [] : [{ name: given.name, address: own.peerAdvertise }];
   const entries = given.initialCluster ?? ownOnly;
   const isSingle = join === undefined && entries.length === 1;
   const initialCluster = isSingle
-    ? entries.map(({ name, address }) => ({ name, address: reachable(address) }))
+    ? entries.map(({ name, address }) => ({ name, address: reachableAddress(address) }))
     : entries;
   if (!isDiscovered) {
     const place = { ...own, isAdvertised: advertised !== undefined, isNew: join === undefined };
@@ -185,11 +185,11 @@ export function resolveConfig(
     initialClusterState: join === undefined ? 'new' : 'existing',
     join,
     ...tls,
-    metricsTls: secureMetrics(raw),
-    autoCompactionMode: keepsAll(given) ? 'off' : given.autoCompactionMode,
+    metricsTls: tlsMetricsAddresses(raw),
+    autoCompactionMode: keepsAllHistory(given) ? 'off' : given.autoCompactionMode,
     ...sizesOf(given, heapBytesMax, asked),
-    ...limitWithin('maxRequestBytes', given, [limits.requestBytesMax, 10 * 1024 * 1024], asked),
-    ...limitWithin('maxTxnOps', given, [limits.txnOperationsMax, limits.largeTxnWritesMax], asked),
+    ...clampLimit('maxRequestBytes', given, [limits.requestBytesMax, 10 * 1024 * 1024], asked),
+    ...clampLimit('maxTxnOps', given, [limits.txnOperationsMax, limits.largeTxnWritesMax], asked),
     initialCluster: [...initialCluster].sort((a, b) => (a.name < b.name ? -1 : 1)),
     warnings,
   };
@@ -207,11 +207,11 @@ export function openPeerPortWarning(address: string, nameOf: SettingWording = as
  * Lockstep clients rely on the default. An out-of-range value is clamped rather than rejected,
  * because etcd configuration files may contain one.
  */
-function limitWithin(
+function clampLimit(
   key: 'maxRequestBytes' | 'maxTxnOps',
   given: Pick<MemberConfig, typeof key>,
   [least, most]: readonly [number, number],
-  { warnings, nameOf }: Found,
+  { warnings, nameOf }: Diagnostics,
 ): Pick<MemberConfig, typeof key> {
   const value = given[key];
   if (value === undefined) return {};
@@ -230,7 +230,7 @@ function limitWithin(
 function sizesOf(
   given: { readonly [Key in MemorySize]?: number | undefined },
   heapBytesMax: number,
-  { warnings, nameOf }: Found,
+  { warnings, nameOf }: Diagnostics,
 ): Pick<MemberConfig, MemorySize> {
   const { quotaBytesMax, ...sizes } = memorySizes(heapBytesMax);
   const { quotaBytes = defaults.quotaBytes } = given;
@@ -263,7 +263,7 @@ function ownEntry(
 /**
  * Returns this member's address as written in the initial cluster, the form that all members know.
  */
-function asListed(
+function listedAddress(
   address: string,
   { name, initialCluster = [] }: { name: string; initialCluster?: ClusterEntry[] | undefined },
 ): string {
@@ -272,7 +272,7 @@ function asListed(
 }
 
 /** As in etcd, a retention of 0 disables compaction. */
-function keepsAll(
+function keepsAllHistory(
   given: Pick<MemberConfig, `autoCompaction${'Mode' | 'RetentionMs' | 'Revisions'}`>,
 ): boolean {
   const { autoCompactionMode, autoCompactionRetentionMs, autoCompactionRevisions } = given;
@@ -286,7 +286,7 @@ function checkWildcards(
   given: Parameters<typeof wildcardProblem>[1],
   own: { readonly advertise: string; readonly peerAdvertise: string },
   isSingle: boolean,
-  { problems, warnings, nameOf }: Found,
+  { problems, warnings, nameOf }: Diagnostics,
 ): void {
   for (const key of ['advertise', 'peerAdvertise'] as const) {
     const message = wildcardProblem(key, given, nameOf);
@@ -310,7 +310,7 @@ function nextPort(listen: string, problems: string[], nameOf: SettingWording): s
 const mebibyte = 1024 * 1024;
 
 /** V8's heap limit includes its young generation, which cannot hold the state of the store. */
-const youngBytes = 48 * mebibyte;
+const youngGenerationBytes = 48 * mebibyte;
 /** Reserved for the program itself and in-flight requests. */
 const programBytes = 64 * mebibyte;
 
@@ -318,7 +318,7 @@ const programBytes = 64 * mebibyte;
  * The share of the heap for each kind of in-memory log entry: those replayed at startup, those kept
  * for slow members, and uncommitted ones. Small entries take four times their encoded size.
  */
-const logPart = 1 / 32;
+const logShare = 1 / 32;
 const logBytesMin = 2 * mebibyte;
 
 interface MemorySizes {
@@ -332,11 +332,11 @@ interface MemorySizes {
 
 /** Returns the highest quota and the default sizes of the log for a heap limit. */
 function memorySizes(heapBytesMax: number): MemorySizes {
-  const roomBytes = heapBytesMax - Math.min(youngBytes, heapBytesMax / 4);
+  const usableBytes = heapBytesMax - Math.min(youngGenerationBytes, heapBytesMax / 4);
   // Deleting all keys at once takes almost as much memory as the keys, until the history is compacted.
-  const stateBytes = Math.min(0.5 * roomBytes, 0.6 * (roomBytes - programBytes));
+  const stateBytes = Math.min(0.5 * usableBytes, 0.6 * (usableBytes - programBytes));
   // The frames of the log are aligned to 8 bytes.
-  const logBytes = Math.max(logBytesMin, 8 * Math.floor((roomBytes * logPart) / 8));
+  const logBytes = Math.max(logBytesMin, 8 * Math.floor((usableBytes * logShare) / 8));
   return {
     quotaBytesMax: Math.max(mebibyte, Math.floor(stateBytes)),
     walSegmentBytes: Math.min(logBytes, defaults.walSegmentBytes),

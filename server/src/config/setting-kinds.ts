@@ -9,10 +9,10 @@ export interface ClusterEntry {
   readonly address: string;
 }
 
-type WithUnit = (text: string) => number | undefined;
+type UnitParser = (text: string) => number | undefined;
 
 /** @param withUnit parses a value that has a unit, such as `1h`. */
-export const wholeNumber = (least: number, most: number, withUnit: WithUnit = () => undefined) =>
+export const wholeNumber = (least: number, most: number, withUnit: UnitParser = () => undefined) =>
   z.preprocess(
     (given) => {
       if (typeof given !== 'string') return given;

@@ -169,19 +169,19 @@ export type SettingSource = 'flag' | 'variable' | 'file' | 'image';
 export const asFlag: SettingWording = (key) => `--${settingName(key)}`;
 
 /** Validates each setting and adds the defaults. @throws ConfigError with all problems. */
-export function parsedSettings(raw: RawConfig, nameOf: SettingWording): z.infer<typeof schema> {
+export function parseSettings(raw: RawConfig, nameOf: SettingWording): z.infer<typeof schema> {
   const parsed = schema.safeParse(raw);
   if (parsed.success) return parsed.data;
   throw new ConfigError(
     parsed.error.issues.map(({ path, message }) => {
       const key = settingKeys.find((known) => known === path[0]);
       if (key === undefined) return message;
-      return `${nameOf(key)} ${message}${givenValue(raw[key])}`;
+      return `${nameOf(key)} ${message}${describeValue(raw[key])}`;
     }),
   );
 }
 
-function givenValue(given: unknown): string {
+function describeValue(given: unknown): string {
   if (given === undefined) return '';
   if (typeof given !== 'string') return ` (got ${JSON.stringify(given)})`;
   // `docker --env-file`, for example, keeps the quotation marks of a value.

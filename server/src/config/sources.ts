@@ -18,7 +18,7 @@ import {
 export function rawFromSettings(settings: Settings): RawConfig {
   const known: readonly string[] = settingKeys;
   const unknown = Object.keys(settings).filter((name) => !known.includes(name));
-  if (unknown.length === 0) return given(Object.entries(settings));
+  if (unknown.length === 0) return definedSettings(Object.entries(settings));
   const problems = unknown.map((name) => {
     const near = nearest(name, known);
     const hint =
@@ -31,11 +31,11 @@ export function rawFromSettings(settings: Settings): RawConfig {
 /** Returns the settings among parsed flags. */
 export function rawFromOptions(options: Readonly<Record<string, unknown>>): RawConfig {
   const entries = settingKeys.map((key) => [key, options[camelCase(settingName(key))]] as const);
-  return given(entries);
+  return definedSettings(entries);
 }
 
 /** Leaves out undefined settings, which must not replace those of other sources. */
-function given(entries: readonly (readonly [key: string, value: unknown])[]): RawConfig {
+function definedSettings(entries: readonly (readonly [key: string, value: unknown])[]): RawConfig {
   return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
 }
 

@@ -62,17 +62,17 @@ export const tlsSchema = {
     .optional(),
 } as const;
 
-type Given = { readonly [Key in keyof typeof tlsSchema]?: z.infer<(typeof tlsSchema)[Key]> };
+type TlsInput = { readonly [Key in keyof typeof tlsSchema]?: z.infer<(typeof tlsSchema)[Key]> };
 type Key = keyof typeof tlsSchema;
 
-interface Found {
+interface Diagnostics {
   readonly problems: string[];
   readonly warnings: string[];
   nameOf(key: Key): string;
 }
 
 /** Returns the TLS settings of both ports. Adds invalid combinations to `problems`. */
-export function tlsConfig(given: Given, found: Found): TlsConfig {
+export function tlsConfig(given: TlsInput, found: Diagnostics): TlsConfig {
   const { problems, warnings, nameOf } = found;
   const { tlsMinVersion = 'TLS1.2', tlsMaxVersion = 'TLS1.3' } = given;
   if (tlsMinVersion > tlsMaxVersion) {
@@ -100,8 +100,8 @@ export function tlsConfig(given: Given, found: Found): TlsConfig {
 }
 
 function checkPeers(
-  { peerTrustedCaFile, peerClientCertAuth }: Given,
-  { problems, warnings, nameOf }: Found,
+  { peerTrustedCaFile, peerClientCertAuth }: TlsInput,
+  { problems, warnings, nameOf }: Diagnostics,
 ): void {
   const authority = nameOf('peerTrustedCaFile');
   if (peerTrustedCaFile === undefined) {
@@ -153,9 +153,9 @@ const peerKeys: PortKeys = {
 };
 
 function portTls(
-  given: Given,
+  given: TlsInput,
   keys: PortKeys,
-  { problems, nameOf }: Found,
+  { problems, nameOf }: Diagnostics,
 ): TlsSettings | undefined {
   const [certFile, keyFile] = [given[keys.cert], given[keys.key]];
   const [caFile, crlFile] = [given[keys.ca] ?? undefined, given[keys.crl]];

@@ -1,13 +1,13 @@
 /** The configuration of a gateway, which serves clients over an existing etcd cluster and stores nothing itself. */
-import { schemeProblems, secureMetrics } from './address-schemes.ts';
-import { isWildcard, reachable, wildcardProblem } from './advertised.ts';
+import { schemeProblems, tlsMetricsAddresses } from './address-schemes.ts';
+import { isWildcard, reachableAddress, wildcardProblem } from './advertised.ts';
 import { ConfigError } from './config-error.ts';
-import type { Found } from './initial-cluster.ts';
+import type { Diagnostics } from './initial-cluster.ts';
 import type { MemberConfig } from './member.ts';
 import { splitAddress } from './setting-kinds.ts';
 import {
   asFlag,
-  parsedSettings,
+  parseSettings,
   type RawConfig,
   type SettingKey,
   type SettingSource,
@@ -72,9 +72,9 @@ export function resolveGatewayConfig(
   raw: RawConfig,
   { nameOf = asFlag, sourceOf = () => 'flag' }: GatewaySources = {},
 ): GatewayConfig {
-  const ofMembers = settingKeys.filter((key) => raw[key] !== undefined && !gatewayKeys.has(key));
+  const memberOnlyKeys = settingKeys.filter((key) => raw[key] !== undefined && !gatewayKeys.has(key));
   const givenIn = (...sources: (SettingSource | undefined)[]): string[] =>
-    ofMembers.filter((key) => sources.includes(sourceOf(key))).map(nameOf);
+    memberOnlyKeys.filter((key) => sources.includes(sourceOf(key))).map(nameOf);
   const refused = givenIn('flag');
   const ignored = givenIn('variable', 'file');
   const problems =
@@ -85,16 +85,16 @@ export function resolveGatewayConfig(
         ];
   const warnings =
     ignored.length === 0 ? [] : [`ignoring ${ignored.join(', ')} because a gateway stores no data`];
-  const found: Found = { problems, warnings, nameOf };
+  const found: Diagnostics = { problems, warnings, nameOf };
   const own: RawConfig = Object.fromEntries([...gatewayKeys].map((key) => [key, raw[key]]));
-  const given = parsedWith(own, found);
-  const advertise = reachable(given.advertise ?? given.listen);
+  const given = parseOrThrow(own, found);
+  const advertise = reachableAddress(given.advertise ?? given.listen);
   const wildcard = wildcardProblem('advertise', given, nameOf);
   if (wildcard !== undefined) warnings.push(`${wildcard} (using ${advertise} for now)`);
   const { clientTls } = tlsConfig(given, found);
   problems.push(...schemeProblems(own, nameOf));
   const upstream = upstreamOf(given, found);
-  refuseLoop([given.listen, ...given.alsoListen], upstream.upstream, found);
+  refuseSelfUpstream([given.listen, ...given.alsoListen], upstream.upstream, found);
   if (problems.length > 0) throw new ConfigError(problems);
   const { name, listen, alsoListen, metricsListen, allowOrigins, hostWhitelist, logLevel } = given;
   return {
@@ -103,7 +103,7 @@ export function resolveGatewayConfig(
     advertise,
     alsoListen,
     metricsListen,
-    metricsTls: secureMetrics(own),
+    metricsTls: tlsMetricsAddresses(own),
     allowOrigins,
     hostWhitelist,
     ...(given.consoleLabel === undefined ? {} : { consoleLabel: given.consoleLabel }),
@@ -115,12 +115,12 @@ export function resolveGatewayConfig(
   };
 }
 
-type Given = ReturnType<typeof parsedSettings>;
+type ParsedSettings = ReturnType<typeof parseSettings>;
 
 /** @throws ConfigError that also lists the problems found before. */
-function parsedWith(own: RawConfig, { problems, nameOf }: Found): Given {
+function parseOrThrow(own: RawConfig, { problems, nameOf }: Diagnostics): ParsedSettings {
   try {
-    return parsedSettings(own, nameOf);
+    return parseSettings(own, nameOf);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     throw new ConfigError([...problems, ...error.problems]);
@@ -128,8 +128,8 @@ function parsedWith(own: RawConfig, { problems, nameOf }: Found): Given {
 }
 
 function upstreamOf(
-  given: Given,
-  { problems, nameOf }: Found,
+  given: ParsedSettings,
+  { problems, nameOf }: Diagnostics,
 ): Pick<GatewayConfig, 'upstream' | 'upstreamTls'> {
   const { upstream = [], upstreamCertFile: certFile, upstreamKeyFile: keyFile } = given;
   const caFile = given.upstreamTrustedCaFile;
@@ -157,10 +157,10 @@ function upstreamOf(
 }
 
 /** An etcd server on the same host often uses the gateway's default port. */
-function refuseLoop(
+function refuseSelfUpstream(
   listening: readonly string[],
   upstream: readonly string[],
-  { problems, nameOf }: Found,
+  { problems, nameOf }: Diagnostics,
 ): void {
   for (const url of upstream) {
     const other = splitAddress(url.replace(/^https?:\/\//, ''));

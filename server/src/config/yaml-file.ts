@@ -33,7 +33,7 @@ export async function rawFromYaml(source: string, where: string): Promise<RawCon
 
 /** Like {@link rawFromYaml}, but does not translate the settings of etcd. Also accepts the bytes of a file. */
 export async function readYaml(source: string | Uint8Array, where: string): Promise<FileSettings> {
-  const document = await parse(typeof source === 'string' ? source : decoded(source, where), where);
+  const document = await parse(typeof source === 'string' ? source : decodeText(source, where), where);
   if (document === null || document === undefined) return { raw: {}, etcd: {} };
   if (!isObject(document)) {
     throw new ConfigError(
@@ -45,10 +45,10 @@ export async function readYaml(source: string | Uint8Array, where: string): Prom
   const raw: { [Key in SettingKey]?: unknown } = {};
   const etcd: Record<string, string> = {};
   const problems: string[] = [];
-  for (const [name, value] of Object.entries(document).flatMap(withoutGroup)) {
+  for (const [name, value] of Object.entries(document).flatMap(flattenGroup)) {
     const key = own.get(name);
     const isText = typeof value === 'string';
-    if (key === undefined && !etcdReaders.has(name)) problems.push(unknown(name, own.keys()));
+    if (key === undefined && !etcdReaders.has(name)) problems.push(unknownSetting(name, own.keys()));
     else if (value === null || value === '') {
       // An empty value, common in templated files, selects the default. The allowed-name settings
       // have no safe default.
@@ -88,7 +88,7 @@ async function parse(source: string, where: string): Promise<unknown> {
 }
 
 /** Decodes UTF-8, and UTF-16 with a byte order mark, as editors on Windows write it. */
-function decoded(bytes: Uint8Array, where: string): string {
+function decodeText(bytes: Uint8Array, where: string): string {
   const mark = `${bytes[0]} ${bytes[1]}`;
   const encoding = mark === '255 254' ? 'utf-16le' : mark === '254 255' ? 'utf-16be' : 'utf-8';
   try {
@@ -98,13 +98,13 @@ function decoded(bytes: Uint8Array, where: string): string {
   }
 }
 
-function withoutGroup([name, value]: [string, unknown]): [string, unknown][] {
+function flattenGroup([name, value]: [string, unknown]): [string, unknown][] {
   const flagOf = Object.hasOwn(groups, name) ? groups[name] : undefined;
   if (flagOf === undefined || !(value === null || isObject(value))) return [[name, value]];
   return Object.entries(value ?? {}).map(([inner, one]) => [flagOf(inner), one]);
 }
 
-function unknown(name: string, own: Iterable<string>): string {
+function unknownSetting(name: string, own: Iterable<string>): string {
   const near = nearest(name, [...own, ...etcdReaders.keys()]);
   const hint =
     near === undefined

@@ -8,17 +8,17 @@ export interface KeySpan {
 }
 
 export function spanOf({ key, rangeEnd }: KeyRange): KeySpan {
-  if (rangeEnd === '') return pointOf(key);
+  if (rangeEnd === '') return singleKeySpan(key);
   return { start: key, end: rangeEnd === '\0' ? undefined : rangeEnd };
 }
 
 /** The next key in byte order has a zero byte appended. */
-export function pointOf(key: ByteString): KeySpan {
+export function singleKeySpan(key: ByteString): KeySpan {
   return { start: key, end: `${key}\0` };
 }
 
 /** Merges overlapping and adjacent spans, and sorts them. */
-export function unite(spans: KeySpan[]): readonly KeySpan[] {
+export function mergeSpans(spans: KeySpan[]): readonly KeySpan[] {
   const united: KeySpan[] = [];
   spans.sort(({ start: left }, { start: right }) => (left < right ? -1 : left > right ? 1 : 0));
   for (const { start, end } of spans) {

@@ -21,7 +21,7 @@ import { HashCheck } from './cluster/hash-check.ts';
 import { newHistory, withTerm } from './cluster/history.ts';
 import { type MemberRecord, MemberTable } from './cluster/member-table.ts';
 import { leaseRefusal, mayRead, staleRefusal } from './commands/caller-check.ts';
-import { type Command, type Envelope, needsRoom, type Origin } from './commands/command.ts';
+import { type Command, type Envelope, needsSpace, type Origin } from './commands/command.ts';
 import { decodeCommand, versionOf } from './commands/command-codec.ts';
 import { type Refusal, type Reply, replyBytes } from './commands/reply.ts';
 import { ReplyTable } from './commands/reply-table.ts';
@@ -36,7 +36,7 @@ import { unknownOrigin, type WriteOrigin } from './mvcc/key-value.ts';
 import { Pace } from './mvcc/pace.ts';
 import { MvccStore, type RevisionRefusal } from './mvcc/store.ts';
 import type { StoreTxn } from './mvcc/store-txn.ts';
-import { lonePutRefusal, runPut, runTxn, txnKeysReadMax } from './mvcc/txn.ts';
+import { singlePutRefusal, runPut, runTxn, txnKeysReadMax } from './mvcc/txn.ts';
 import type { MembershipChange } from './raft/membership.ts';
 
 export interface Applied {
@@ -55,10 +55,10 @@ interface RunResult {
   readonly revision?: number;
 }
 
-const nothing: readonly KeyValue[] = [];
-const unchecked: RunResult = {
+const noEvents: readonly KeyValue[] = [];
+const needsSchemaCheck: RunResult = {
   reply: { type: 'refused', code: 'schema_check_old' },
-  events: nothing,
+  events: noEvents,
 };
 
 /** The replicated state machine. The same log entries produce the same state on every member. */
@@ -132,7 +132,7 @@ export class Machine {
     if (code !== undefined) {
       // Not recorded, so that the client can retry.
       const reply = { type: 'refused', code } as const;
-      return { origin, reply, revision: this.store.revision, events: nothing };
+      return { origin, reply, revision: this.store.revision, events: noEvents };
     }
     this.archive.noteTime(envelope.proposedAt, this.store);
     const ran = yield* this.#runOnce(envelope, index, pace);
@@ -167,16 +167,16 @@ export class Machine {
     const known = this.replies.begin(once, index, user);
     if (known.outcome === 'replay') {
       const { revision } = known;
-      if (mayRead(this.auth.state, envelope, known.reply)) return { ...known, events: nothing };
-      return { reply: { type: 'refused', code: 'reply_evicted', revision }, events: nothing };
+      if (mayRead(this.auth.state, envelope, known.reply)) return { ...known, events: noEvents };
+      return { reply: { type: 'refused', code: 'reply_evicted', revision }, events: noEvents };
     }
     if (known.outcome === 'refused') {
       const { code, revision } = known;
-      return { reply: { type: 'refused', code, revision }, events: nothing };
+      return { reply: { type: 'refused', code, revision }, events: noEvents };
     }
     const ran = yield* this.#run(envelope, index, pace);
     // The service validates the write and proposes it again with the same sequence number.
-    if (ran === unchecked) return ran;
+    if (ran === needsSchemaCheck) return ran;
     this.replies.record(once, ran.reply, this.store.writtenRevision, replyBytes(ran.reply));
     return ran;
   }
@@ -184,16 +184,16 @@ export class Machine {
   *#run(envelope: Envelope, index: number, pace: Pace): Steps<RunResult> {
     const { command } = envelope;
     const denied = leaseRefusal(this.auth.state, this.leases, envelope);
-    if (denied !== undefined) return { reply: this.#refusal(denied), events: nothing };
-    if (needsRoom(command) && this.alarms.has('nospace')) {
-      return { reply: { type: 'refused', code: 'no_space' }, events: nothing };
+    if (denied !== undefined) return { reply: this.#refusal(denied), events: noEvents };
+    if (needsSpace(command) && this.alarms.has('nospace')) {
+      return { reply: { type: 'refused', code: 'no_space' }, events: noEvents };
     }
     switch (command.type) {
       case 'put':
       case 'deleteRange':
       case 'txn': {
         if (this.#clusterVersion >= schemasSince && this.#schemas.needsCheck(envelope))
-          return unchecked;
+          return needsSchemaCheck;
         const txn = this.store.begin(pace, this.#originOf(envelope));
         const reply = yield* this.#write(command, txn);
         return { reply, events: this.store.end(txn) };
@@ -204,18 +204,18 @@ export class Machine {
         return yield* this.#expire(command, pace, this.#originOf(envelope));
       case 'archive': {
         const refused = yield* this.archive.run(this.store, command, pace);
-        return { reply: this.#doneUnless(refused), events: nothing };
+        return { reply: this.#doneOrRefusal(refused), events: noEvents };
       }
       case 'advance':
-        return { reply: yield* this.#advance(command.revision, envelope, pace), events: nothing };
+        return { reply: yield* this.#advance(command.revision, envelope, pace), events: noEvents };
       case 'expireArchive':
         yield* this.archive.expire(command.time, pace);
-        return { reply: { type: 'done' }, events: nothing };
+        return { reply: { type: 'done' }, events: noEvents };
       case 'erase':
         yield* this.#erase(command, index, pace);
-        return { reply: { type: 'done' }, events: nothing };
+        return { reply: { type: 'done' }, events: noEvents };
       default:
-        return { reply: this.#change(command, envelope, index), events: nothing };
+        return { reply: this.#change(command, envelope, index), events: noEvents };
     }
   }
 
@@ -242,7 +242,7 @@ export class Machine {
     txn: StoreTxn,
   ): Steps<Reply> {
     if (command.type === 'put') {
-      const refused = lonePutRefusal(this.store, command);
+      const refused = singlePutRefusal(this.store, command);
       if (refused !== undefined) return this.#refusal(refused);
       this.counts.puts++;
       return { type: 'put', ...runPut(this.store, txn, command) };
@@ -264,28 +264,28 @@ export class Machine {
     return { type: 'refused', code, compactRevision: this.store.compactRevision };
   }
 
-  #doneUnless(refused: Refusal['code'] | undefined): Reply {
+  #doneOrRefusal(refused: Refusal['code'] | undefined): Reply {
     return refused === undefined ? { type: 'done' } : this.#refusal(refused);
   }
 
   /** A compaction that does not archive leaves no earlier version, so it also frees memory and removes leaked secrets. */
-  #discarded(refused: RevisionRefusal | undefined, now: number): Reply {
+  #discardArchive(refused: RevisionRefusal | undefined, now: number): Reply {
     if (refused === undefined) {
       this.archive.clear(this.store, now);
       // Resets a timestamp left by a clock that was far ahead.
       this.marks = { ...this.marks, time: Math.min(this.marks.time, now) };
     }
-    return this.#doneUnless(refused);
+    return this.#doneOrRefusal(refused);
   }
 
   *#advance(revision: number, { proposedAt }: Envelope, pace: Pace): Steps<Reply> {
     const { store, archive } = this;
     if (this.#clusterVersion < advanceArchivesSince)
-      return this.#discarded(store.advance(revision), proposedAt);
+      return this.#discardArchive(store.advance(revision), proposedAt);
     if (revision <= store.compactRevision) return this.#refusal('compacted');
     const past = Math.min(revision, store.revision);
     yield* archive.run(store, { revision: past, stepsMax: Infinity, bytesMax: Infinity }, pace);
-    return this.#doneUnless(revision > past ? store.advance(revision) : undefined);
+    return this.#doneOrRefusal(revision > past ? store.advance(revision) : undefined);
   }
 
   /** Compacts all history, and continues at a higher revision. Only for a new cluster with the data of another one. */
@@ -304,7 +304,7 @@ export class Machine {
     pace: Pace,
     origin: WriteOrigin,
   ): Steps<RunResult> {
-    if (keys === undefined) return { reply: this.#refusal('lease_not_found'), events: nothing };
+    if (keys === undefined) return { reply: this.#refusal('lease_not_found'), events: noEvents };
     this.counts.leasesRevoked++;
     const txn = this.store.begin(pace, origin);
     for (const key of keys) yield* txn.deleteRange(deleteRangeMessage.of({ key }));
@@ -349,7 +349,7 @@ export class Machine {
   ): Reply {
     switch (command.type) {
       case 'compact':
-        return this.#discarded(this.store.compact(command.revision), proposedAt);
+        return this.#discardArchive(this.store.compact(command.revision), proposedAt);
       case 'leaseGrant': {
         const id = command.id === noLease ? this.#freeLeaseId(origin) : command.id;
         const user = this.#clusterVersion >= leaseUserSince ? (authInfo?.user ?? '') : '';
@@ -381,7 +381,7 @@ export class Machine {
         return { type: 'done' };
       }
       case 'clearAlarm':
-        return { type: 'clearAlarm', alarms: this.#clear(command) };
+        return { type: 'clearAlarm', alarms: this.#clearAlarms(command) };
       case 'hashCheck':
         this.hashCheck.begin(index);
         return { type: 'hashCheck', check: index };
@@ -399,7 +399,7 @@ export class Machine {
         return { type: 'register', refused: this.members.register(record) };
       }
       case 'auth':
-        return this.#doneUnless(this.auth.apply(command.change));
+        return this.#doneOrRefusal(this.auth.apply(command.change));
       case 'raiseClusterVersion':
         this.raiseClusterVersion(command.version);
         return { type: 'done' };
@@ -435,7 +435,7 @@ export class Machine {
     return started.map(({ memberId }) => memberId);
   }
 
-  #clear(command: Extract<Command, { type: 'clearAlarm' }>): readonly Alarm[] {
+  #clearAlarms(command: Extract<Command, { type: 'clearAlarm' }>): readonly Alarm[] {
     return this.alarms.clear({
       memberId: command.memberId === '' ? undefined : command.memberId,
       alarm: command.alarm === '' ? undefined : command.alarm,

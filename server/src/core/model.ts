@@ -8,7 +8,7 @@ import type { KeyRange, KeyValue, WatchEvent, WatchRequest } from './messages/re
 
 export type * from './messages/auth.ts';
 export type * from './messages/requests.ts';
-export { isReadOnly, keepsStored } from './messages/requests.ts';
+export { isReadOnly, requiresExistingKey } from './messages/requests.ts';
 
 export const emptyBytes = '' as ByteString;
 export const noLease: LeaseId = '0';
@@ -134,7 +134,7 @@ export interface History {
 }
 
 /** The combined permissions of a user's roles. */
-export interface AuthRights {
+export interface AuthPermissions {
   /** The user has all permissions, including administration. */
   readonly isRoot: boolean;
   permits(action: 'read' | 'write', range: KeyRange): boolean;
@@ -155,7 +155,7 @@ export interface AuthView {
   /** Sorted. */
   roleNames(): readonly string[];
   /** An unknown user has no permissions. */
-  rights(name: string): AuthRights;
+  rights(name: string): AuthPermissions;
 }
 
 /**

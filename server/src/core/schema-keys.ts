@@ -21,15 +21,15 @@ export function folderRange(prefix: string): KeyRange {
 export const schemaKeys = folderRange(schemaKeyStart);
 
 /** Returns the prefix whose schema the key holds; undefined for other keys. */
-export function describedPrefix(key: string): string | undefined {
+export function schemaPrefixOf(key: string): string | undefined {
   return key.startsWith(schemaKeyStart) ? key.slice(schemaKeyStart.length) : undefined;
 }
 
-export function takesSchema(prefix: string): boolean {
+export function canHaveSchema(prefix: string): boolean {
   return (
     prefix.endsWith('/') &&
     prefix.length <= prefixLengthMax &&
-    describedPrefix(prefix) === undefined
+    schemaPrefixOf(prefix) === undefined
   );
 }
 
@@ -67,7 +67,7 @@ export function prefixesToCheck(
   for (const { type, request } of operations) {
     if (type === 'range' || type === 'txn') continue;
     const { key } = request;
-    const prefix = type === 'put' ? describedPrefix(key) : undefined;
+    const prefix = type === 'put' ? schemaPrefixOf(key) : undefined;
     if (prefix !== undefined) found.add(prefix);
     const end = type === 'put' ? key : spanOf(request).end;
     const shaped = key.endsWith(shapeName) ? key.slice(0, -shapeName.length) : undefined;

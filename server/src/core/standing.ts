@@ -11,7 +11,7 @@ export interface Place {
   relationTo(older: KeyValue): Relation;
 }
 
-export interface Standing {
+export interface QueuePosition {
   readonly exists: boolean;
   /** The entry directly ahead; undefined if no entry blocks. */
   readonly ahead: ByteString | undefined;
@@ -20,7 +20,7 @@ export interface Standing {
 }
 
 /** Accepts the keys of the queues in any order. */
-export class StandingFinder {
+export class PositionFinder {
   readonly #place: Place;
   #exists = false;
   #older = 0;
@@ -49,7 +49,7 @@ export class StandingFinder {
     return this.#exists;
   }
 
-  get standing(): Standing {
+  get standing(): QueuePosition {
     const nearest = this.#exists ? this.#nearest : undefined;
     const ahead = nearest && this.#place.relationTo(nearest) === 'blocks' ? nearest.key : undefined;
     return { exists: this.#exists, ahead, isOnly: this.#older === 1 };

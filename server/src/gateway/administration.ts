@@ -15,7 +15,7 @@ import {
   fieldsFromEtcd,
 } from '../etcd/messages/plain-fields.ts';
 import {
-  type ByHandInEtcd,
+  type CustomInEtcd,
   type EtcdCall,
   type PlainInEtcd,
   plainMethods,
@@ -27,7 +27,7 @@ import { type UserMethod, userMethods } from './users.ts';
 
 const alarmTypes = { nospace: AlarmType.NOSPACE, corrupt: AlarmType.CORRUPT } as const;
 
-type ClusterMethod = Extract<ByHandInEtcd, `cluster.${string}` | `maintenance.${string}`>;
+type ClusterMethod = Extract<CustomInEtcd, `cluster.${string}` | `maintenance.${string}`>;
 
 const fromRows = Object.fromEntries<unknown>(
   plainMethods.flatMap(({ name, etcd }) =>
@@ -53,11 +53,11 @@ export const administration: EtcdHandlers<EtcdUser, PlainInEtcd | ClusterMethod 
     const answer = await etcd.call(Cluster.method.memberAdd, { peerURLs, isLearner: learner });
     const { member } = answer;
     if (member === undefined) throw new TableError('member_not_found');
-    return { ...changed(answer), member: memberOf(member) };
+    return { ...membershipReply(answer), member: memberOf(member) };
   },
   'cluster.memberUpdate': async (etcd, { memberId, peerAddress }) => {
     const peerURLs = [await peerUrl(etcd, peerAddress)];
-    return changed(await etcd.call(Cluster.method.memberUpdate, { ID: memberId, peerURLs }));
+    return membershipReply(await etcd.call(Cluster.method.memberUpdate, { ID: memberId, peerURLs }));
   },
   'cluster.memberReplace': async () => {
     const sentence =
@@ -118,7 +118,7 @@ async function alarms(etcd: EtcdUser): Promise<Stamped<Alarms>> {
   return alarmsOf(await etcd.call(Maintenance.method.alarm, { action: Action.GET }));
 }
 
-function changed(answer: {
+function membershipReply(answer: {
   readonly header?: Parameters<typeof stampOf>[0];
   readonly members: readonly Member[];
 }): Stamped<MemberChanged> {

@@ -11,7 +11,7 @@ import type { UpstreamUser } from '../service/caller.ts';
 import { anyone } from '../service/caller.ts';
 import { UpstreamAuthentication } from './authentication.ts';
 import type { UpstreamCalls } from './calls.ts';
-import { withNewLogin } from './new-login.ts';
+import { withReauth } from './new-login.ts';
 
 /** An etcd whose users have their name as password. */
 class Cluster implements UpstreamCalls {
@@ -213,7 +213,7 @@ test('a request with a password gets a new login when its token is refused, and 
   const { upstreamUser: ada } = await gateway.identify({ basic });
   const [valid, sent] = [new Set<string>(), [] as string[]];
   const send = (user = ada) =>
-    withNewLogin(user, async (current) => {
+    withReauth(user, async (current) => {
       const { token } = current ?? assert.fail('there is a user');
       sent.push(token);
       if (valid.has(token)) return token;

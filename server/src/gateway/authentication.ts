@@ -1,11 +1,11 @@
 import { createHmac, randomBytes } from 'node:crypto';
 import { TableError } from '@lockstep/client/protocol';
 import { Auth } from '../etcd/gen/rpc_pb.ts';
-import type { Authenticator, Login, Proofs, Ticket } from '../service/auth/authenticator.ts';
+import type { Authenticator, Login, CallerCredentials, Ticket } from '../service/auth/authenticator.ts';
 import type { UpstreamUser } from '../service/caller.ts';
 import { anyone, type Caller } from '../service/caller.ts';
 import type { UpstreamCalls } from './calls.ts';
-import { GatewayTokens, type ReadToken } from './tokens.ts';
+import { GatewayTokens, type ParsedToken } from './tokens.ts';
 
 /** The lifetime of etcd's simple tokens, which restarts with each use. */
 const simpleTokenMs = 300_000;
@@ -25,7 +25,7 @@ export interface UpstreamAuthenticationOptions {
   readonly wallMs: () => number;
 }
 
-interface KeptLogin {
+interface CachedLogin {
   readonly user: Promise<UpstreamUser>;
   token: string | undefined;
   /** When the login must be repeated, in milliseconds since 1970. */
@@ -43,7 +43,7 @@ export class UpstreamAuthentication implements Authenticator {
   readonly #tokens = new GatewayTokens();
   readonly #fingerprintKey = randomBytes(32);
   /** By the fingerprint of name and password, least recently used first. */
-  readonly #logins = new Map<string, KeptLogin>();
+  readonly #logins = new Map<string, CachedLogin>();
   #running = 0;
 
   constructor({ calls, isAuthEnabled, wallMs }: UpstreamAuthenticationOptions) {
@@ -59,12 +59,12 @@ export class UpstreamAuthentication implements Authenticator {
   /** Does nothing: the cluster refuses a login while authentication is disabled, and this gateway may not know yet. */
   requireEnabled(): void {}
 
-  identify({ token, basic }: Proofs): Caller | Promise<Caller> {
+  identify({ token, basic }: CallerCredentials): Caller | Promise<Caller> {
     if (token !== undefined || basic === undefined) return this.identifyByToken({ token });
     return this.#identifyByPassword(basic.name, basic.password);
   }
 
-  identifyByToken({ token }: Omit<Proofs, 'basic'>): Caller {
+  identifyByToken({ token }: Omit<CallerCredentials, 'basic'>): Caller {
     if (token === undefined) return anyone;
     const read = this.#tokens.read(token);
     if (read !== undefined) return callerOf(read.user, read.expiresAtMs);
@@ -74,11 +74,11 @@ export class UpstreamAuthentication implements Authenticator {
 
   async #identifyByPassword(name: string, password: string): Promise<Caller> {
     try {
-      const login = await this.#keptLogin(name, password);
+      const login = await this.#cachedLogin(name, password);
       const user = {
         ...login,
         logInAgain: async () => {
-          user.token = (await this.#keptLogin(name, password)).token;
+          user.token = (await this.#cachedLogin(name, password)).token;
         },
       };
       return callerOf(user, undefined);
@@ -89,7 +89,7 @@ export class UpstreamAuthentication implements Authenticator {
   }
 
   /** Concurrent requests with the same password share a login. */
-  #keptLogin(name: string, password: string): Promise<UpstreamUser> {
+  #cachedLogin(name: string, password: string): Promise<UpstreamUser> {
     const text = JSON.stringify([name, password]);
     const fingerprint = createHmac('sha256', this.#fingerprintKey).update(text).digest('base64');
     const known = this.#logins.get(fingerprint);
@@ -101,7 +101,7 @@ export class UpstreamAuthentication implements Authenticator {
       return known.user;
     }
     const user = this.#logIn(name, password);
-    const login: KeptLogin = { user, token: undefined, repeatAtMs: now + unusedMsMax };
+    const login: CachedLogin = { user, token: undefined, repeatAtMs: now + unusedMsMax };
     this.#logins.set(fingerprint, login);
     const [oldest] = this.#logins.keys();
     if (this.#logins.size > loginsMax && oldest !== undefined) this.#logins.delete(oldest);
@@ -194,7 +194,7 @@ export class UpstreamAuthentication implements Authenticator {
   }
 
   /** @throws TableError `invalid_auth_token`. */
-  #read(token: string): ReadToken {
+  #read(token: string): ParsedToken {
     const read = this.#tokens.read(token);
     if (read === undefined) throw new TableError('invalid_auth_token');
     return read;

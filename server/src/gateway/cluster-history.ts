@@ -8,7 +8,7 @@ import type { Upstream } from './calls.ts';
 import { isDenied, isRefusal } from './errors.ts';
 import { FreshRevision } from './watch/fresh-revision.ts';
 
-export interface ClusterHistoryOptions {
+export interface RestoreDetectorOptions {
   readonly cluster: Pick<
     Upstream,
     'call' | 'confirmLeader' | 'currentRevision' | 'latestUser' | 'stamp' | 'status'
@@ -25,7 +25,7 @@ interface SeenChange {
 }
 
 /** Repeated disconnects without a confirmation in between are rare, so few checkpoints pile up. */
-const witnessesMax = 8;
+const checkpointsMax = 8;
 /**
  * Half the usual `--bump-revision`. At 10,000 writes a second, etcd takes 14 hours to advance this
  * far.
@@ -33,34 +33,34 @@ const witnessesMax = 8;
 const bumpMin = 500_000_000;
 
 /** What the cluster says about a change. `unknown` is final, as after a compaction. */
-type Finding = 'present' | 'missing' | 'denied' | 'unknown';
+type ChangeStatus = 'present' | 'missing' | 'denied' | 'unknown';
 
 /**
  * Detects a restored cluster by comparing its history with what the gateway has seen. A cluster
  * restored at the same addresses keeps its id, and its revision may pass the old one before the
  * gateway reconnects.
  */
-export class ClusterHistory {
-  readonly #options: ClusterHistoryOptions;
+export class RestoreDetector {
+  readonly #options: RestoreDetectorOptions;
   readonly #leaderRevision: FreshRevision;
   /** The latest change that any client has seen since the last disconnect. */
   #latest: SeenChange | undefined;
   /** Changes seen before disconnects, oldest first. The cluster must still have them. */
-  #witnesses: SeenChange[] = [];
+  #checkpoints: SeenChange[] = [];
   /** Checkpoints that no user could read so far, and each later user's attempt to read them. */
-  #unread: readonly SeenChange[] = [];
+  #unverified: readonly SeenChange[] = [];
   #attempts = new WeakMap<UpstreamUser, Promise<void>>();
   /** The revision of the cluster at the latest comparison. */
   #revision = Number.POSITIVE_INFINITY;
   /** The highest Raft log index that any member has reported. */
   #index = 0n;
   /** The disconnect count, and its value when the history was last confirmed. */
-  #losses = 0;
+  #disconnects = 0;
   #confirmed = 0;
   #confirming: Promise<void> | undefined;
   #isReplaced = false;
 
-  constructor(options: ClusterHistoryOptions) {
+  constructor(options: RestoreDetectorOptions) {
     this.#options = options;
     this.#leaderRevision = new FreshRevision(async () => {
       const { revision } = await options.cluster.confirmLeader(undefined);
@@ -78,11 +78,11 @@ export class ClusterHistory {
    * a new history.
    */
   lost(): void {
-    this.#losses++;
+    this.#disconnects++;
     if (this.#latest === undefined) return;
-    this.#witnesses.push(this.#latest);
+    this.#checkpoints.push(this.#latest);
     this.#latest = undefined;
-    if (this.#witnesses.length > witnessesMax) this.#witnesses.splice(1, 1);
+    if (this.#checkpoints.length > checkpointsMax) this.#checkpoints.splice(1, 1);
   }
 
   /**
@@ -94,14 +94,14 @@ export class ClusterHistory {
    * answer; `invalid_auth_token` if all users must log in again.
    */
   async confirm(user: UpstreamUser | undefined, kv?: KeyValue): Promise<void> {
-    if (this.#confirmed !== this.#losses) {
+    if (this.#confirmed !== this.#disconnects) {
       this.#confirming ??= this.#confirm(user, kv).finally(() => {
         this.#confirming = undefined;
       });
       await this.#confirming;
     }
-    if (user !== undefined && this.#unread.length > 0) {
-      if (!this.#attempts.has(user)) this.#attempts.set(user, this.#compareUnread(user));
+    if (user !== undefined && this.#unverified.length > 0) {
+      if (!this.#attempts.has(user)) this.#attempts.set(user, this.#retryUnverified(user));
       await this.#attempts.get(user);
     }
     if (this.#isReplaced)
@@ -131,32 +131,32 @@ export class ClusterHistory {
 
   /** False if a connection was lost since the last confirmation, or the history is new. */
   get isConfirmed(): boolean {
-    return this.#confirmed === this.#losses && !this.#isReplaced;
+    return this.#confirmed === this.#disconnects && !this.#isReplaced;
   }
 
   async #confirm(user: UpstreamUser | undefined, kv: KeyValue | undefined): Promise<void> {
-    const [losses, witnesses] = [this.#losses, this.#witnesses];
+    const [disconnects, checkpoints] = [this.#disconnects, this.#checkpoints];
     // This check needs no user, which matters because a restore may have invalidated all tokens.
     await this.compareProgress();
-    const unread = new Set(this.#unread);
-    for (const seen of kv === undefined ? [...witnesses] : [...witnesses, { kv, user }]) {
+    const unread = new Set(this.#unverified);
+    for (const seen of kv === undefined ? [...checkpoints] : [...checkpoints, { kv, user }]) {
       if (this.#isReplaced) return;
       const finding = await this.#find(seen, [seen.user, user, this.#options.cluster.latestUser]);
-      if (finding === 'missing') return this.#replaced();
+      if (finding === 'missing') return this.#markReplaced();
       if (finding === 'denied') unread.add(seen);
     }
-    this.#unread = [...unread].slice(-witnessesMax);
+    this.#unverified = [...unread].slice(-checkpointsMax);
     this.#attempts = new WeakMap();
-    this.#confirmed = losses;
-    if (losses === this.#losses) this.#witnesses = witnesses.slice(-1);
+    this.#confirmed = disconnects;
+    if (disconnects === this.#disconnects) this.#checkpoints = checkpoints.slice(-1);
   }
 
-  async #compareUnread(user: UpstreamUser): Promise<void> {
+  async #retryUnverified(user: UpstreamUser): Promise<void> {
     try {
-      for (const seen of this.#unread) {
+      for (const seen of this.#unverified) {
         const finding = await this.#find(seen, [user]);
-        if (finding === 'missing') return this.#replaced();
-        if (finding !== 'denied') this.#unread = this.#unread.filter((other) => other !== seen);
+        if (finding === 'missing') return this.#markReplaced();
+        if (finding !== 'denied') this.#unverified = this.#unverified.filter((other) => other !== seen);
       }
     } catch (error) {
       this.#attempts.delete(user);
@@ -171,16 +171,16 @@ export class ClusterHistory {
    */
   async compareProgress(): Promise<void> {
     const { cluster } = this.#options;
-    const known = Math.max(cluster.stamp.revision, this.#witnesses.at(-1)?.kv.modRevision ?? 0);
+    const known = Math.max(cluster.stamp.revision, this.#checkpoints.at(-1)?.kv.modRevision ?? 0);
     const current = await cluster.currentRevision();
-    if (this.#isBumped(current)) return this.#replaced();
+    if (this.#isBumped(current)) return this.#markReplaced();
     if (current >= known && !this.#isBehind()) return;
     // A lagging member looks the same, but a linearizable read forces it to catch up.
     this.#checkLeader();
-    const losses = this.#losses;
+    const disconnects = this.#disconnects;
     const revision = await this.#leaderRevision.read();
     await cluster.currentRevision();
-    if (revision < known || (losses === this.#losses && this.#isBehind())) this.#replaced();
+    if (revision < known || (disconnects === this.#disconnects && this.#isBehind())) this.#markReplaced();
   }
 
   /**
@@ -211,7 +211,7 @@ export class ClusterHistory {
   }
 
   /** @throws TableError (rejects) `invalid_auth_token` if no user has a valid token. */
-  async #find(seen: SeenChange, users: readonly (UpstreamUser | undefined)[]): Promise<Finding> {
+  async #find(seen: SeenChange, users: readonly (UpstreamUser | undefined)[]): Promise<ChangeStatus> {
     let hasValidToken = false;
     let expired: TableError | undefined;
     for (const user of new Set(users)) {
@@ -256,7 +256,7 @@ export class ClusterHistory {
     return 'future';
   }
 
-  #replaced(): void {
+  #markReplaced(): void {
     if (this.#isReplaced) return;
     this.#isReplaced = true;
     this.#options.replaced();

@@ -11,9 +11,9 @@ import { keysDenied } from '../service/denials.ts';
 import type { KeyRange, SnapshotStream, Stamp } from '../store.ts';
 import type { Upstream } from './calls.ts';
 import { isDenied, tableErrorOf } from './errors.ts';
-import { HeldTokens } from './held-tokens.ts';
+import { FutureTokenGuard } from './held-tokens.ts';
 import { rangeMessage, stampOf } from './key-messages.ts';
-import { withNewLogin } from './new-login.ts';
+import { withReauth } from './new-login.ts';
 import { UpstreamSnapshot } from './snapshot.ts';
 import { tokenOf } from './tokens.ts';
 
@@ -37,24 +37,24 @@ export interface UpstreamClusterOptions extends ClientPorts {
 const callTimeoutMs = 10_000;
 const statusTimeoutMs = 2_000;
 /** An otherwise responsive member stalls a request whose token it does not know yet. */
-const heldMs = 500;
+const stalledMs = 500;
 /** etcd checks the permissions before the revision, so that a read of this revision costs nothing. */
 const firstKey: KeyRange = { key: '\0' as KeyRange['key'], rangeEnd: emptyBytes };
-const neverRevision = BigInt(Number.MAX_SAFE_INTEGER);
+const futureRevision = BigInt(Number.MAX_SAFE_INTEGER);
 
 /** The connections to an etcd cluster, and what is known about it. */
 export class UpstreamCluster implements Upstream {
   readonly endpoints: readonly string[];
-  readonly #connected: UpstreamClusterOptions['connected'];
-  readonly #foreign: UpstreamClusterOptions['foreign'];
-  readonly #replaced: UpstreamClusterOptions['replaced'];
-  readonly #refused: UpstreamClusterOptions['refused'];
+  readonly #onConnected: UpstreamClusterOptions['connected'];
+  readonly #onForeign: UpstreamClusterOptions['foreign'];
+  readonly #onReplaced: UpstreamClusterOptions['replaced'];
+  readonly #onRefused: UpstreamClusterOptions['refused'];
   readonly #requests: EtcdClient;
   /** Watches use a separate connection, because unread events would delay responses. */
   readonly #watches: EtcdClient;
   /** A separate connection, because stalled requests make the member look dead. */
   readonly #tokenChecks: EtcdClient;
-  readonly #heldTokens = new HeldTokens((token) => this.#isHeld(token));
+  readonly #futureTokens = new FutureTokenGuard((token) => this.#isStalled(token));
   readonly #tls: EtcdTls | undefined;
   #clusterId: ClusterId | undefined;
   /** The other clusters to which endpoints belong, by endpoint. */
@@ -73,12 +73,12 @@ export class UpstreamCluster implements Upstream {
   /** @throws Error if an endpoint is invalid. */
   constructor(options: UpstreamClusterOptions) {
     const { endpoints, tls, clock, dial, connected, foreign, replaced, refused } = options;
-    this.#connected = connected;
-    this.#foreign = foreign;
-    this.#replaced = replaced;
-    this.#refused = refused;
+    this.#onConnected = connected;
+    this.#onForeign = foreign;
+    this.#onReplaced = replaced;
+    this.#onRefused = refused;
     const plain = { endpoints, tls, clock, dial, callTimeoutMs };
-    const checkToken = (token: string | undefined) => this.#heldTokens.check(token);
+    const checkToken = (token: string | undefined) => this.#futureTokens.check(token);
     const shared = { ...plain, checkToken };
     this.#requests = new EtcdClient({
       ...shared,
@@ -91,7 +91,7 @@ export class UpstreamCluster implements Upstream {
         this.#isProgressExact = hasExactProgress(status.version);
       },
     });
-    this.#tokenChecks = new EtcdClient({ ...plain, callTimeoutMs: heldMs });
+    this.#tokenChecks = new EtcdClient({ ...plain, callTimeoutMs: stalledMs });
     this.endpoints = this.#requests.endpoints;
     this.#tls = tls;
   }
@@ -156,7 +156,7 @@ export class UpstreamCluster implements Upstream {
     message: Uint8Array,
     user: UpstreamUser | undefined,
   ): Promise<Buffer> {
-    return withNewLogin(user, (current) => this.#callOnce(client, method, message, current));
+    return withReauth(user, (current) => this.#callOnce(client, method, message, current));
   }
 
   async #callOnce(
@@ -209,16 +209,16 @@ export class UpstreamCluster implements Upstream {
   }
 
   /** Tries two endpoints, since one may be dead. If none answers at all, the token is not the reason. */
-  async #isHeld(token: string): Promise<boolean> {
-    const request = { ...rangeMessage(firstKey), revision: neverRevision, serializable: true };
+  async #isStalled(token: string): Promise<boolean> {
+    const request = { ...rangeMessage(firstKey), revision: futureRevision, serializable: true };
     const message = encodeRequest(KV.method.range, request);
     for (const _ of ['one', 'other']) {
       try {
         await this.#tokenChecks.callEncoded(KV.method.range, message, { token });
         return false;
       } catch (error) {
-        const isLate = error instanceof GrpcError && error.code === grpcCodes.deadlineExceeded;
-        if (!isLate) return false;
+        const isTimeout = error instanceof GrpcError && error.code === grpcCodes.deadlineExceeded;
+        if (!isTimeout) return false;
       }
     }
     return this.#tokenChecks.status().then(
@@ -231,7 +231,7 @@ export class UpstreamCluster implements Upstream {
     const refusal = this.#tableErrorOf(error, user);
     const isUnknown = refusal.code === 'invalid_auth_token' || refusal.code === 'user_name_empty';
     if (isUnknown) this.#isAuthEnabled = true;
-    if (refusal.code === 'invalid_auth_token' && user !== undefined) this.#refused?.(user);
+    if (refusal.code === 'invalid_auth_token' && user !== undefined) this.#onRefused?.(user);
     if (refusal.code === 'auth_not_enabled') this.#isAuthEnabled = false;
     return isUnknown && user === undefined ? new TableError('user_name_empty') : refusal;
   }
@@ -251,7 +251,7 @@ export class UpstreamCluster implements Upstream {
   async authorise(user: UpstreamUser | undefined, ranges: readonly KeyRange[]): Promise<void> {
     await Promise.all(
       ranges.map(async (range) => {
-        const request = { ...rangeMessage(range), revision: neverRevision, serializable: true };
+        const request = { ...rangeMessage(range), revision: futureRevision, serializable: true };
         try {
           const message = encodeRequest(KV.method.range, request);
           await this.#callOver(this.#watches, KV.method.range, message, user);
@@ -285,7 +285,7 @@ export class UpstreamCluster implements Upstream {
       } catch (error) {
         if (triesLeft > 1) continue;
         this.#status = undefined;
-        this.#followSuccessor();
+        this.#detectReplacement();
         throw tableErrorOf(error);
       }
     }
@@ -317,13 +317,13 @@ export class UpstreamCluster implements Upstream {
     if (clusterId === this.#clusterId) {
       this.#foreignIds.delete(endpoint);
       this.#ownEndpoints.add(endpoint);
-      this.#heldTokens.connected(Number(raftAppliedIndex));
-      this.#connected?.();
+      this.#futureTokens.connected(Number(raftAppliedIndex));
+      this.#onConnected?.();
       return;
     }
-    if (this.#foreignIds.get(endpoint) !== clusterId) this.#foreign(endpoint, clusterId);
+    if (this.#foreignIds.get(endpoint) !== clusterId) this.#onForeign(endpoint, clusterId);
     this.#foreignIds.set(endpoint, clusterId);
-    if (this.#foreignIds.size === this.endpoints.length) this.#followSuccessor();
+    if (this.#foreignIds.size === this.endpoints.length) this.#detectReplacement();
     throw new GrpcError(grpcCodes.unavailable, `belongs to a different cluster (${clusterId})`);
   }
 
@@ -332,11 +332,11 @@ export class UpstreamCluster implements Upstream {
    * clients during an outage, so a replacement must own a majority of the endpoints, or all that
    * served the original.
    */
-  #followSuccessor(): void {
+  #detectReplacement(): void {
     const others = this.#foreignIds;
     if (this.#clusterId === undefined || new Set(others.values()).size !== 1) return;
     const hasAllOwn = [...this.#ownEndpoints].every((endpoint) => others.has(endpoint));
-    if (hasAllOwn || 2 * others.size > this.endpoints.length) this.#replaced?.(this.#clusterId);
+    if (hasAllOwn || 2 * others.size > this.endpoints.length) this.#onReplaced?.(this.#clusterId);
   }
 
   #noteHeader(answer: object): void {

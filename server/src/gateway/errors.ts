@@ -11,7 +11,7 @@ const codes: ReadonlyMap<string, ErrorCode> = new Map(
 );
 
 /** Messages with several variants, such as "request timed out, possibly due to connection lost". */
-const beginnings: readonly (readonly [string, ErrorCode])[] = [
+const messagePrefixes: readonly (readonly [string, ErrorCode])[] = [
   ['etcdserver: request timed out', 'timeout'],
   ['etcdserver: permission denied', 'permission_denied'],
   ['etcdserver: invalid auth token', 'invalid_auth_token'],
@@ -63,7 +63,7 @@ export function codeOfText(message: string): ErrorCode | undefined {
   const text = message.replace(/^rpc error: code = \w+ desc = /, '');
   // Some admin calls return etcd's raw auth errors, such as "auth: permission denied".
   const named = codes.get(text.replace(/^auth: /, 'etcdserver: '));
-  return named ?? beginnings.find(([beginning]) => text.startsWith(beginning))?.[1];
+  return named ?? messagePrefixes.find(([beginning]) => text.startsWith(beginning))?.[1];
 }
 
 /** `user_name_empty` refuses requests without a user once authentication is enabled. */

@@ -8,35 +8,35 @@ const simpleToken = /^[A-Za-z]{16}\.(\d+)$/;
  * log catches up, in case the member is lagging. After a restore from backup, that can take
  * forever.
  */
-export class HeldTokens {
-  readonly #isHeld: (token: string) => Promise<boolean>;
+export class FutureTokenGuard {
+  readonly #isStalled: (token: string) => Promise<boolean>;
   /** The members have reached this index in the log. */
-  #reached = 0;
+  #reachedIndex = 0;
   readonly #checks = new Map<string, Promise<void>>();
 
   /**
    * @param isStalled sends a request with the token, and resolves with whether the cluster stalls
    * it.
    */
-  constructor(isHeld: (token: string) => Promise<boolean>) {
-    this.#isHeld = isHeld;
+  constructor(isStalled: (token: string) => Promise<boolean>) {
+    this.#isStalled = isStalled;
   }
 
   /** Must be called for each new connection. @param index the index that the member has reached; 0 if it does not tell. */
   connected(index: number): void {
-    this.#reached = index;
+    this.#reachedIndex = index;
     this.#checks.clear();
   }
 
   /** Returns undefined if the cluster answers requests with this token. @throws TableError (rejects) `invalid_auth_token` */
   check(token: string | undefined): Promise<void> | undefined {
     const index = Number(simpleToken.exec(token ?? '')?.[1] ?? 0);
-    if (token === undefined || index <= this.#reached) return undefined;
+    if (token === undefined || index <= this.#reachedIndex) return undefined;
     const known = this.#checks.get(token);
     if (known !== undefined) return known;
-    const check = this.#isHeld(token).then((isHeld) => {
-      if (isHeld) throw new TableError('invalid_auth_token');
-      if (this.#checks.get(token) === check) this.#reached = Math.max(this.#reached, index);
+    const check = this.#isStalled(token).then((isStalled) => {
+      if (isStalled) throw new TableError('invalid_auth_token');
+      if (this.#checks.get(token) === check) this.#reachedIndex = Math.max(this.#reachedIndex, index);
     });
     check.catch(() => {});
     this.#checks.set(token, check);

@@ -9,7 +9,7 @@ const loginsMax = 2;
  * is refused after any change of a user or role.
  * @param run sends the request with the token of its parameter.
  */
-export function withNewLogin<Answer>(
+export function withReauth<Answer>(
   user: UpstreamUser | undefined,
   run: (user: UpstreamUser | undefined) => Promise<Answer>,
 ): Promise<Answer> {
@@ -25,7 +25,7 @@ async function runWithPassword<Answer>(
       return await run(withoutPassword(user));
     } catch (error) {
       const isTokenRefused = error instanceof TableError && error.code === 'invalid_auth_token';
-      if (!isTokenRefused || logins === loginsMax || !(await logsInAgain(user))) throw error;
+      if (!isTokenRefused || logins === loginsMax || !(await tryReauth(user))) throw error;
     }
   }
 }
@@ -39,7 +39,7 @@ export function withoutPassword({ name, token }: UpstreamUser): UpstreamUser {
  * Returns false if the password is no longer valid. @throws TableError (rejects) if the login may
  * succeed later.
  */
-async function logsInAgain(user: UpstreamUser): Promise<boolean> {
+async function tryReauth(user: UpstreamUser): Promise<boolean> {
   try {
     await user.logInAgain?.();
     return true;

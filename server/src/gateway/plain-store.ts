@@ -56,7 +56,7 @@ export class PageSize {
 }
 
 /** One user's view of an etcd cluster. Retried writes are not deduplicated. */
-export class PlainStore implements Pick<Store, 'run'>, EtcdUser {
+export class EtcdStore implements Pick<Store, 'run'>, EtcdUser {
   readonly counts: SentCounts;
   readonly page: PageSize;
   readonly batches: ReadBatches;
@@ -123,7 +123,7 @@ export class PlainStore implements Pick<Store, 'run'>, EtcdUser {
 }
 
 /** etcd has no other methods. */
-const methods: Partial<EtcdHandlers<PlainStore, StoreMethod>> = {
+const methods: Partial<EtcdHandlers<EtcdStore, StoreMethod>> = {
   'kv.range': range,
   'kv.scan': scan,
   'kv.put': (etcd, request) => {
@@ -181,7 +181,7 @@ const methods: Partial<EtcdHandlers<PlainStore, StoreMethod>> = {
 };
 
 async function range(
-  etcd: PlainStore,
+  etcd: EtcdStore,
   request: RangeRequest,
   { serializable = false, minRevision = 0 }: RunOptions,
 ): Promise<Stamped<RangeReply>> {
@@ -196,7 +196,7 @@ async function range(
 }
 
 async function readAll(
-  etcd: PlainStore,
+  etcd: EtcdStore,
   requests: readonly RangeRequest[],
 ): Promise<Stamped<TxnReply>> {
   const success = requests.map((request) => ({ type: 'range', request }) as const);
@@ -208,7 +208,7 @@ async function readAll(
 }
 
 async function scan(
-  etcd: PlainStore,
+  etcd: EtcdStore,
   request: ScanRequest,
   options: RunOptions,
 ): Promise<Stamped<ScanReply>> {
@@ -230,7 +230,7 @@ async function scan(
 }
 
 async function emptyPage(
-  etcd: PlainStore,
+  etcd: EtcdStore,
   request: ScanRequest,
   options: RunOptions,
 ): Promise<Stamped<ScanReply>> {

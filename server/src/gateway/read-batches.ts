@@ -14,7 +14,7 @@ export interface ReadBatchesOptions {
   repliesMax(): number;
 }
 
-interface Waiting {
+interface PendingRead {
   readonly request: RangeRequest;
   readonly resolve: (reply: Stamped<RangeReply>) => void;
   readonly reject: (error: unknown) => void;
@@ -26,7 +26,7 @@ interface Waiting {
  */
 export class ReadBatches {
   readonly #options: ReadBatchesOptions;
-  #waiting: Waiting[] = [];
+  #waiting: PendingRead[] = [];
 
   constructor(options: ReadBatchesOptions) {
     this.#options = options;
@@ -51,13 +51,13 @@ export class ReadBatches {
     }
   }
 
-  #sendEach(batch: readonly Waiting[]): void {
+  #sendEach(batch: readonly PendingRead[]): void {
     for (const { request, resolve, reject } of batch) {
       this.#options.read(request).then(resolve, reject);
     }
   }
 
-  async #sendTogether(batch: readonly Waiting[]): Promise<void> {
+  async #sendTogether(batch: readonly PendingRead[]): Promise<void> {
     try {
       const { results, stamp } = await this.#options.readAll(batch.map(({ request }) => request));
       for (const [at, { resolve, reject }] of batch.entries()) {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { TableError } from '@lockstep/client/protocol';
 import type { UpstreamCalls } from './calls.ts';
-import { noPast, type Past, Replacements } from './replacements.ts';
+import { noReplacements, type ReplacementHistory, ClusterReplacements } from './replacements.ts';
 
 /** The keys of an etcd, which only users may read if `needsUser` is set. */
 class Keys {
@@ -23,10 +23,10 @@ class Keys {
 const root = { name: 'root', token: 'root.1' };
 
 /** Begins a gateway after `past`; `next` is what it passes on when the cluster is replaced. */
-async function gateway(keys: Keys, past = noPast) {
-  const begun: { replacements: Replacements; next: Past | undefined } = {
+async function gateway(keys: Keys, past = noReplacements) {
+  const begun: { replacements: ClusterReplacements; next: ReplacementHistory | undefined } = {
     next: undefined,
-    replacements: new Replacements(past, (next) => {
+    replacements: new ClusterReplacements(past, (next) => {
       begun.next = next;
     }),
   };

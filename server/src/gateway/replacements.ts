@@ -7,16 +7,16 @@ import type { UpstreamCalls } from './calls.ts';
 import { receiptPrefix } from './once/user-keys.ts';
 
 /** The state that a gateway carries over when it restarts because its cluster was replaced. */
-export interface Past {
+export interface ReplacementHistory {
   /** How often the cluster was restored or emptied and kept its id. */
   readonly replacements: number;
   /** The ids of the clusters that had the same addresses before, the latest first. */
   readonly clusterIds: readonly ClusterId[];
 }
 
-export const noPast: Past = { replacements: 0, clusterIds: [] };
+export const noReplacements: ReplacementHistory = { replacements: 0, clusterIds: [] };
 
-export interface ShownIds {
+export interface AdvertisedIds {
   readonly clusterId: ClusterId;
   /** Clients that know one of these ids read their keys again. */
   readonly formerClusterIds: readonly ClusterId[];
@@ -28,24 +28,24 @@ export interface ShownIds {
 const countKey = arrayOf(`${receiptPrefix}replacements` as ByteString);
 
 /** How many former ids are reported to clients. */
-const othersMax = 3;
+const formerIdsMax = 3;
 
 /**
  * Counts how often an etcd cluster was replaced. A cluster restored at the same addresses keeps its
  * id, so gateways advertise a new id to their clients after each replacement. They share the count
  * through a key in the cluster.
  */
-export class Replacements {
-  readonly #past: Past;
-  readonly #replaced: (past: Past) => void;
+export class ClusterReplacements {
+  readonly #past: ReplacementHistory;
+  readonly #onReplaced: (past: ReplacementHistory) => void;
   #count: number;
   #isCertain: boolean;
   #isOver = false;
 
   /** @param replaced called once, with what the next gateway must know. */
-  constructor(past: Past, replaced: (past: Past) => void) {
+  constructor(past: ReplacementHistory, replaced: (past: ReplacementHistory) => void) {
     this.#past = past;
-    this.#replaced = replaced;
+    this.#onReplaced = replaced;
     this.#count = past.replacements;
     this.#isCertain = past.replacements > 0;
   }
@@ -57,12 +57,12 @@ export class Replacements {
 
   /** Call when a different cluster has replaced this one. */
   byOther(clusterId: ClusterId): void {
-    const before = shownId(clusterId, this.#count);
+    const before = advertisedId(clusterId, this.#count);
     this.#end({ replacements: 0, clusterIds: [before, ...this.#past.clusterIds] });
   }
 
-  #end(past: Past): void {
-    if (!this.#isOver) this.#replaced(past);
+  #end(past: ReplacementHistory): void {
+    if (!this.#isOver) this.#onReplaced(past);
     this.#isOver = true;
   }
 
@@ -92,19 +92,19 @@ export class Replacements {
     await calls.call(KV.method.put, { key: countKey, value }, user);
   }
 
-  shownIds(clusterId: ClusterId): ShownIds {
+  shownIds(clusterId: ClusterId): AdvertisedIds {
     const mayBeReplaced = !this.#isCertain;
-    const latest = mayBeReplaced ? this.#count + othersMax : this.#count;
+    const latest = mayBeReplaced ? this.#count + formerIdsMax : this.#count;
     const formerClusterIds: ClusterId[] = [];
-    for (let count = latest; count >= Math.max(0, this.#count - othersMax); count--) {
-      if (count !== this.#count) formerClusterIds.push(shownId(clusterId, count));
+    for (let count = latest; count >= Math.max(0, this.#count - formerIdsMax); count--) {
+      if (count !== this.#count) formerClusterIds.push(advertisedId(clusterId, count));
     }
-    formerClusterIds.push(...this.#past.clusterIds.slice(0, othersMax));
-    return { clusterId: shownId(clusterId, this.#count), formerClusterIds, mayBeReplaced };
+    formerClusterIds.push(...this.#past.clusterIds.slice(0, formerIdsMax));
+    return { clusterId: advertisedId(clusterId, this.#count), formerClusterIds, mayBeReplaced };
   }
 }
 
-function shownId(clusterId: ClusterId, replacements: number): ClusterId {
+function advertisedId(clusterId: ClusterId, replacements: number): ClusterId {
   if (replacements === 0) return clusterId;
   const hash = createHash('sha256').update(`${clusterId}/${replacements}`).digest();
   return String(hash.readBigUInt64BE());

@@ -4,14 +4,14 @@ import {
   TableError,
   type UnaryMethodName,
 } from '@lockstep/client/protocol';
-import type { Place, Standing } from '../core/standing.ts';
-import { type Rule, rules, triesMax } from '../service/access-rules.ts';
+import type { Place, QueuePosition } from '../core/standing.ts';
+import { type AccessRule, rules, attemptsMax } from '../service/access-rules.ts';
 import type { Authenticator } from '../service/auth/authenticator.ts';
 import { type Caller, type UpstreamUser, withoutExpiry } from '../service/caller.ts';
 import type { RequestLimits } from '../service/checks.ts';
-import type { Counted } from '../service/request-counts.ts';
+import type { CountedMethod } from '../service/request-counts.ts';
 import {
-  type AnswerRoom,
+  type ResponseBudget,
   type CallerStore,
   type Forward,
   Service,
@@ -30,21 +30,21 @@ import type {
   StoreMethod,
   WatchSink,
 } from '../store.ts';
-import type { EtcdRights } from './rights/etcd-rights.ts';
-import { readStanding } from './standing.ts';
+import type { EtcdPermissions } from './rights/etcd-rights.ts';
+import { readQueuePosition } from './standing.ts';
 import type { UpstreamWatchStream } from './watch/gateway-stream.ts';
 
 /** One user's view of the upstream cluster. Promises reject only with a TableError. */
 export interface UserStore extends Pick<Store, 'run' | 'snapshot' | 'confirmLeadership'> {
   /** Undefined if the cluster consists of Lockstep members, which check all rights. */
-  readonly rights?: EtcdRights | undefined;
+  readonly rights?: EtcdPermissions | undefined;
   /** Returns the cluster's limits, capped at the gateway's own. */
   limitsWithin(own: RequestLimits): Promise<RequestLimits>;
   /** See {@link Forward}. */
   forward<Name extends UnaryMethodName>(
     name: Name,
     params: ParamsOf<Name>,
-    room: AnswerRoom,
+    budget: ResponseBudget,
   ): Promise<ResultOf<Name>> | undefined;
 }
 
@@ -72,10 +72,10 @@ export class GatewayService extends Service {
     this.#store = options.store;
   }
 
-  override readonly forward: Forward = (name, params, { upstreamUser }, room) =>
-    this.#store.forUser(upstreamUser).forward(name, params, room);
+  override readonly forward: Forward = (name, params, { upstreamUser }, budget) =>
+    this.#store.forUser(upstreamUser).forward(name, params, budget);
 
-  storeFor(_method: Counted, { upstreamUser }: Caller): CallerStore {
+  storeFor(_method: CountedMethod, { upstreamUser }: Caller): CallerStore {
     return new CheckedStore(this.#store.forUser(upstreamUser), this.limits);
   }
 
@@ -89,8 +89,8 @@ export class GatewayService extends Service {
     return withoutExpiry(caller);
   }
 
-  standing(place: Place, caller: Caller): Promise<Stamped<Standing>> {
-    return readStanding(this.storeFor('kv.txn', caller), place);
+  standing(place: Place, caller: Caller): Promise<Stamped<QueuePosition>> {
+    return readQueuePosition(this.storeFor('kv.txn', caller), place);
   }
 
   openWatches(sink: WatchSink): Watches {
@@ -123,11 +123,11 @@ class CheckedStore implements CallerStore {
     request: RequestOf<Name>,
     options: RunOptions = {},
   ): Promise<Stamped<ReplyOf<Name>>> {
-    const rule: Rule<Name> = rules[name];
+    const rule: AccessRule<Name> = rules[name];
     if (rule.kind === 'confirmed') await this.#store.confirmLeadership();
     rule.check?.(request, this.#limits);
     const send = () => this.#store.run(name, request, options);
-    for (let triesLeft = triesMax; ; triesLeft--) {
+    for (let triesLeft = attemptsMax; ; triesLeft--) {
       try {
         return await (this.#store.rights?.run(name, request, options, send) ?? send());
       } catch (error) {

@@ -1,5 +1,5 @@
 import { rangeMessage } from '../core/messages/requests.ts';
-import { type Place, type Standing, StandingFinder } from '../core/standing.ts';
+import { type Place, type QueuePosition, PositionFinder } from '../core/standing.ts';
 import { scanAll } from '../service/scan-all.ts';
 import type { CallerStore } from '../service/service.ts';
 import type { Stamped, TxnOperation } from '../store.ts';
@@ -8,7 +8,7 @@ import type { Stamped, TxnOperation } from '../store.ts';
  * Reads the entry and the two keys just ahead of it in each queue. Scans a whole queue only if
  * those keys are not queue entries.
  */
-export async function readStanding(store: CallerStore, place: Place): Promise<Stamped<Standing>> {
+export async function readQueuePosition(store: CallerStore, place: Place): Promise<Stamped<QueuePosition>> {
   // 0 would mean unbounded.
   const maxCreateRevision = Math.max(1, place.createRevision - 1);
   const newest = {
@@ -23,7 +23,7 @@ export async function readStanding(store: CallerStore, place: Place): Promise<St
   ];
   const success = reads.map((request): TxnOperation => ({ type: 'range', request }));
   const { results, stamp } = await store.run('kv.txn', { compares: [], success, failure: [] });
-  const finder = new StandingFinder(place);
+  const finder = new PositionFinder(place);
   for (const [at, { reply }] of results.entries()) {
     if (!('kvs' in reply)) continue;
     const isDecided = reply.kvs.map((kv) => finder.take(kv)).includes(true);

@@ -16,7 +16,7 @@ export interface StatusReports {
 }
 
 /** Keeps the status of a cluster current. */
-export class StatusPolls {
+export class StatusPoller {
   /** Resolves when a member answers. */
   readonly answered: Promise<void>;
   /** Resolves when the cluster has a leader. */
@@ -25,11 +25,11 @@ export class StatusPolls {
   readonly #reports: StatusReports;
   readonly #clock: Clock;
   readonly #stopTimer: Cancel;
-  #isAsking = false;
-  #isFound = false;
+  #isPolling = false;
+  #isReachable = false;
   #reportedAtMs = Number.NEGATIVE_INFINITY;
   #setAnswered = (): void => {};
-  #setLed = (): void => {};
+  #onLeader = (): void => {};
 
   constructor(cluster: UpstreamCluster, reports: StatusReports, clock: Clock = new SystemClock()) {
     this.#clock = clock;
@@ -39,30 +39,30 @@ export class StatusPolls {
       this.#setAnswered = resolve;
     });
     this.led = new Promise((resolve) => {
-      this.#setLed = resolve;
+      this.#onLeader = resolve;
     });
-    this.#stopTimer = clock.every(statusMs, () => void this.#ask());
-    void this.#ask();
+    this.#stopTimer = clock.every(statusMs, () => void this.#poll());
+    void this.#poll();
   }
 
-  async #ask(): Promise<void> {
-    if (this.#isAsking) return;
-    this.#isAsking = true;
+  async #poll(): Promise<void> {
+    if (this.#isPolling) return;
+    this.#isPolling = true;
     try {
       const status = await this.#cluster.refresh();
-      if (!this.#isFound) this.#reports.found(this.#cluster.endpoint, status);
-      this.#isFound = true;
+      if (!this.#isReachable) this.#reports.found(this.#cluster.endpoint, status);
+      this.#isReachable = true;
       this.#reportedAtMs = Number.NEGATIVE_INFINITY;
       this.#setAnswered();
-      if (status.leader !== '0') this.#setLed();
+      if (status.leader !== '0') this.#onLeader();
     } catch {
-      this.#isFound = false;
+      this.#isReachable = false;
       const now = this.#clock.monotonicMs();
       if (now - this.#reportedAtMs < reminderMs) return;
       this.#reportedAtMs = now;
       this.#reports.lost(this.#cluster.reasons);
     } finally {
-      this.#isAsking = false;
+      this.#isPolling = false;
     }
   }
 

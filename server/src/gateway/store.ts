@@ -14,7 +14,7 @@ import type { StoreReadings } from '../metrics/readings.ts';
 import type { Clock } from '../ports.ts';
 import type { UpstreamUser } from '../service/caller.ts';
 import type { RequestLimits } from '../service/checks.ts';
-import type { AnswerRoom } from '../service/service.ts';
+import type { ResponseBudget } from '../service/service.ts';
 import type {
   BackupOptions,
   MemberChanged,
@@ -31,17 +31,17 @@ import type {
 } from '../store.ts';
 import type { ReadCache } from './cache/read-cache.ts';
 import type { Upstream } from './calls.ts';
-import type { ClusterHistory } from './cluster-history.ts';
+import type { RestoreDetector } from './cluster-history.ts';
 import { findLimits } from './etcd-limits.ts';
 import type { LockstepMembers } from './lockstep/lockstep-members.ts';
 import { type MemberConnections, withHealth } from './member-connections.ts';
-import { ClientRecords, OnceStore } from './once/once-store.ts';
+import { ClientRecords, ExactlyOnceStore } from './once/once-store.ts';
 import { writerOf } from './once/writer.ts';
 import { pause } from './pause.ts';
-import { PageSize, PlainStore, type SentCounts } from './plain-store.ts';
-import type { ShownIds } from './replacements.ts';
-import { EtcdRights, type SharedRights } from './rights/etcd-rights.ts';
-import { RightsProbes } from './rights/rights-probes.ts';
+import { PageSize, EtcdStore, type SentCounts } from './plain-store.ts';
+import type { AdvertisedIds } from './replacements.ts';
+import { EtcdPermissions, type SharedPermissions } from './rights/etcd-rights.ts';
+import { PermissionsProbes } from './rights/rights-probes.ts';
 import type { GatewayStore, UserStore } from './service.ts';
 import type { UpstreamWatchStream } from './watch/gateway-stream.ts';
 import type { UpstreamWatches } from './watch/upstream-watches.ts';
@@ -55,10 +55,10 @@ export interface Gateway {
   readonly id: MemberId;
   readonly clock: Clock;
   readonly history?:
-    | Pick<ClusterHistory, 'confirm' | 'confirmWrite' | 'isConfirmed' | 'received'>
+    | Pick<RestoreDetector, 'confirm' | 'confirmWrite' | 'isConfirmed' | 'received'>
     | undefined;
   /** Returns the ids that clients see; undefined if the members are Lockstep members, which have their own. */
-  readonly shownIds?: (() => ShownIds) | undefined;
+  readonly shownIds?: (() => AdvertisedIds) | undefined;
   /** Set if the members are Lockstep members. */
   readonly lockstep?: LockstepMembers | undefined;
   /** Undefined if serializable reads are not cached. */
@@ -66,7 +66,7 @@ export interface Gateway {
 }
 
 /** What the stores of all users share. */
-interface Shared extends Gateway, Pick<SharedRights, 'checkedLeases' | 'leaseChecks'> {
+interface SharedState extends Gateway, Pick<SharedPermissions, 'checkedLeases' | 'leaseChecks'> {
   readonly counts: SentCounts;
   readonly page: PageSize;
   readonly clients: ClientRecords;
@@ -81,24 +81,24 @@ const revisionWaitMsMax = 5_000;
 
 /** One user's view of an existing etcd cluster, as a store. */
 export class UpstreamStore implements GatewayStore, UserStore {
-  readonly #shared: Shared;
+  readonly #shared: SharedState;
   readonly #user: UpstreamUser | undefined;
   /** Exactly-once writes never reach this store if the upstream cluster is Lockstep. */
-  readonly #etcd: PlainStore | OnceStore;
-  readonly #plain: PlainStore;
-  readonly rights: EtcdRights | undefined;
+  readonly #etcd: EtcdStore | ExactlyOnceStore;
+  readonly #plain: EtcdStore;
+  readonly rights: EtcdPermissions | undefined;
 
-  private constructor(shared: Shared, user: UpstreamUser | undefined) {
+  private constructor(shared: SharedState, user: UpstreamUser | undefined) {
     const { cluster } = shared;
     this.#shared = shared;
     this.#user = user;
-    const plain = new PlainStore(cluster, user, shared);
+    const plain = new EtcdStore(cluster, user, shared);
     this.#plain = plain;
     if (shared.lockstep === undefined)
-      this.rights = new EtcdRights(shared, new RightsProbes(plain), user);
+      this.rights = new EtcdPermissions(shared, new PermissionsProbes(plain), user);
     this.#etcd =
       shared.lockstep === undefined
-        ? new OnceStore(
+        ? new ExactlyOnceStore(
             plain,
             shared.clients,
             writerOf(cluster, user),
@@ -143,11 +143,11 @@ export class UpstreamStore implements GatewayStore, UserStore {
   forward<Name extends UnaryMethodName>(
     name: Name,
     params: ParamsOf<Name>,
-    room: AnswerRoom,
+    budget: ResponseBudget,
   ): Promise<ResultOf<Name>> | undefined {
     const { lockstep, cache } = this.#shared;
     const isCached = cache !== undefined && isCacheable(name, params);
-    return isCached ? undefined : lockstep?.call(name, params, this.#user, room);
+    return isCached ? undefined : lockstep?.call(name, params, this.#user, budget);
   }
 
   run<Name extends StoreMethod>(
@@ -172,13 +172,13 @@ export class UpstreamStore implements GatewayStore, UserStore {
       return { members: this.#knownMembers(), stamp: this.stamp() };
     },
     'cluster.memberAdd': async (request) =>
-      this.#known(await this.#etcd.run('cluster.memberAdd', request)),
+      this.#cacheMembers(await this.#etcd.run('cluster.memberAdd', request)),
     'cluster.memberRemove': async (request) =>
-      this.#known(await this.#etcd.run('cluster.memberRemove', request)),
+      this.#cacheMembers(await this.#etcd.run('cluster.memberRemove', request)),
     'cluster.memberUpdate': async (request) =>
-      this.#known(await this.#etcd.run('cluster.memberUpdate', request)),
+      this.#cacheMembers(await this.#etcd.run('cluster.memberUpdate', request)),
     'cluster.memberPromote': async (request) =>
-      this.#known(await this.#etcd.run('cluster.memberPromote', request)),
+      this.#cacheMembers(await this.#etcd.run('cluster.memberPromote', request)),
     'maintenance.moveLeader': async ({ targetId }) => {
       await this.#shared.connections.moveLeader(targetId, this.#user);
       return { stamp: this.stamp() };
@@ -281,7 +281,7 @@ export class UpstreamStore implements GatewayStore, UserStore {
     return { members: members.map((member) => withHealth(member, health)), stamp };
   }
 
-  #known<Reply extends MemberChanged>(reply: Reply): Reply {
+  #cacheMembers<Reply extends MemberChanged>(reply: Reply): Reply {
     this.#shared.members = reply.members;
     return { ...reply, members: this.#knownMembers() };
   }

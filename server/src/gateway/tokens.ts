@@ -19,7 +19,7 @@ const nonceBytes = 12;
 const tagBytes = 16;
 
 /** The user of a token. */
-export interface ReadToken {
+export interface ParsedToken {
   /**
    * A name by which the watches of one user are shared. A client could claim the name of another user, so this is a
    * hash of the token unless this gateway issued the token or the name is in a JWT, whose signature etcd checks.
@@ -44,12 +44,12 @@ export class GatewayTokens {
   issue({ name, token }: UpstreamUser): string {
     if (claimsOf(token) !== undefined) return token;
     const named = Buffer.from(name).toString('base64url');
-    return [prefix, named, this.#proofOf(name, token).toString('base64url'), token].join('.');
+    return [prefix, named, this.#sign(name, token).toString('base64url'), token].join('.');
   }
 
   /** Returns undefined if the text cannot be a token. */
-  read(text: string): ReadToken | undefined {
-    const [first, named = '', proof = '', ...rest] = text.split('.');
+  read(text: string): ParsedToken | undefined {
+    const [first, named = '', signature = '', ...rest] = text.split('.');
     const isNamed = first === prefix && rest.length > 0;
     const token = isNamed ? rest.join('.') : text;
     // An HTTP header cannot contain other characters.
@@ -60,14 +60,14 @@ export class GatewayTokens {
       return { user: { name: name ?? hash, token }, claimedName: name, expiresAtMs };
     }
     const claimedName = Buffer.from(named, 'base64url').toString();
-    const given = Buffer.from(proof, 'base64url');
-    const expected = this.#proofOf(claimedName, token);
+    const given = Buffer.from(signature, 'base64url');
+    const expected = this.#sign(claimedName, token);
     const isOwn = given.length === expected.length && timingSafeEqual(given, expected);
     const user = isOwn ? { name: claimedName, token } : { name: hash, token, claimedName };
     return { user, claimedName, expiresAtMs: undefined };
   }
 
-  #proofOf(name: string, token: string): Buffer {
+  #sign(name: string, token: string): Buffer {
     const hmac = createHmac('sha256', this.#nameKey).update(JSON.stringify([name, token]));
     return hmac.digest().subarray(0, tagBytes);
   }

@@ -4,7 +4,7 @@ import { type ByteString, TableError } from '@lockstep/client/protocol';
 import { Permission_Type as Kind, type Permission } from '../etcd/gen/auth_pb.ts';
 import { Auth, Maintenance, type ResponseHeader } from '../etcd/gen/rpc_pb.ts';
 import { bytesOf } from '../etcd/messages/scalars.ts';
-import type { ByHandInEtcd } from '../plain-methods.ts';
+import type { CustomInEtcd } from '../plain-methods.ts';
 import { checkedHash, refuseLong } from '../service/auth/password-hash.ts';
 import type { AuthPermission, Stamped } from '../store.ts';
 import type { EtcdHandlers, EtcdUser } from './calls.ts';
@@ -12,7 +12,7 @@ import { rangeMessage, stampOf } from './key-messages.ts';
 
 const { method } = Auth;
 
-export type UserMethod = Exclude<Extract<ByHandInEtcd, `auth.${string}`>, 'auth.status'>;
+export type UserMethod = Exclude<Extract<CustomInEtcd, `auth.${string}`>, 'auth.status'>;
 
 /** The users and roles of an etcd cluster, which checks the permissions of the caller. */
 export const userMethods: EtcdHandlers<EtcdUser, UserMethod> = {

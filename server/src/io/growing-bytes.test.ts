@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { GrowingBytes } from './growing-bytes.ts';
+import { GrowableBuffer } from './growing-bytes.ts';
 
 test('take() returns all parts in one buffer, which later calls of add() do not change', () => {
-  const bytes = new GrowingBytes();
+  const bytes = new GrowableBuffer();
   assert.equal(bytes.take().length, 0);
   const part = Buffer.from('ab');
   for (let n = 0; n < 1_000; n++) bytes.add(part);
@@ -18,7 +18,7 @@ test('take() returns all parts in one buffer, which later calls of add() do not 
 });
 
 test('GrowingBytes uses at most twice the memory when bytes are added one by one', () => {
-  const bytes = new GrowingBytes();
+  const bytes = new GrowableBuffer();
   for (let n = 0; n < 100_000; n++) bytes.add(Buffer.from([n]));
   assert.ok(bytes.take().buffer.byteLength < 200_000);
 });

@@ -1,11 +1,11 @@
-const nothing = Buffer.alloc(0);
+const emptyBuffer = Buffer.alloc(0);
 
 /**
  * Collects bytes in a buffer that doubles its size as needed. An array of the parts would cost a hundred bytes per
  * part and keep every received chunk in memory. The caller limits the size.
  */
-export class GrowingBytes {
-  #buffer: Buffer = nothing;
+export class GrowableBuffer {
+  #buffer: Buffer = emptyBuffer;
   #length = 0;
 
   get length(): number {
@@ -31,7 +31,7 @@ export class GrowingBytes {
   /** Returns all bytes and clears the buffer. */
   take(): Buffer {
     const { all } = this;
-    this.#buffer = nothing;
+    this.#buffer = emptyBuffer;
     this.#length = 0;
     return all;
   }

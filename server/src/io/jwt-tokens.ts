@@ -103,9 +103,9 @@ export class JwtTokens implements Tokens {
     const [header = '', payload = '', given, ...more] = token.split('.');
     if (given === undefined || more.length > 0) return undefined;
     // Accept only the configured method: an attacker chooses the method in the token.
-    if (recordOf(header).alg !== this.#method) return undefined;
+    if (decodePart(header).alg !== this.#method) return undefined;
     if (!this.#verify(`${header}.${payload}`, Buffer.from(given, 'base64url'))) return undefined;
-    const { username, revision, exp, nbf } = recordOf(payload);
+    const { username, revision, exp, nbf } = decodePart(payload);
     if (typeof username !== 'string' || username === '') return undefined;
     if (!Number.isSafeInteger(revision) || Number(revision) < 0) return undefined;
     if (typeof exp !== 'number' || !Number.isFinite(exp)) return undefined;
@@ -162,7 +162,7 @@ function keyOf(option: string, read: () => KeyObject, method: string, scheme: Sc
   return key;
 }
 
-function recordOf(part: string): Record<string, unknown> {
+function decodePart(part: string): Record<string, unknown> {
   try {
     const value: unknown = JSON.parse(Buffer.from(part, 'base64url').toString());
     return typeof value === 'object' && value !== null ? { ...value } : {};

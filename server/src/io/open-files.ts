@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 
 /** Files reserved for the log, snapshots, connections to members, status ports, and Node. */
-const ownFiles = 256;
+const reservedFiles = 256;
 
 /**
  * Returns the maximum number of client connections on each of `ports` ports. Every connection uses one of the
@@ -9,7 +9,7 @@ const ownFiles = 256;
  */
 export function connectionsPerPort(ports: number): number {
   const files = openFilesMax() ?? Number.POSITIVE_INFINITY;
-  return Math.floor(Math.max(files - ownFiles, files / 2) / ports);
+  return Math.floor(Math.max(files - reservedFiles, files / 2) / ports);
 }
 
 /** Returns the limit, which only Linux reports. Node raises it to the hard limit when it starts. */

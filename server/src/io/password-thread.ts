@@ -14,13 +14,13 @@ interface Answer {
   readonly outcome: string | boolean;
 }
 
-interface Waiting {
+interface PendingJob {
   readonly resolve: (outcome: string | boolean) => void;
   readonly reject: (error: Error) => void;
 }
 
 /** etcd's default. */
-const cost = 10;
+const bcryptCost = 10;
 
 /** The worker is plain JavaScript in a string, because it does not inherit the loaders that run TypeScript. */
 const script = `
@@ -38,7 +38,7 @@ parentPort.on('message', ({ id, password, hash }) => {
  * first password, and does not keep the process alive.
  */
 export class PasswordThread {
-  readonly #waiting = new Map<number, Waiting>();
+  readonly #waiting = new Map<number, PendingJob>();
   #worker: Worker | undefined;
   #lastId = 0;
 
@@ -73,7 +73,7 @@ export class PasswordThread {
 
   #start(): Worker {
     const code = `${loadBcrypt()}\n${script}`;
-    const worker = new Worker(code, { eval: true, workerData: { cost }, execArgv: [] });
+    const worker = new Worker(code, { eval: true, workerData: { cost: bcryptCost }, execArgv: [] });
     worker.on('message', ({ id, outcome }: Answer) => {
       this.#waiting.get(id)?.resolve(outcome);
       this.#waiting.delete(id);

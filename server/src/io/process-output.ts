@@ -27,7 +27,7 @@ export class ProcessOutput {
   #isWriting = false;
   #lastByte: number | undefined = newline;
   /** True if the rest of the last line was dropped. */
-  #isCut = false;
+  #isTruncated = false;
   #lost: LostLines = { count: 0, reason: '' };
   #isReported = true;
   #reportLost: (lost: LostLines) => void = () => {};
@@ -59,8 +59,8 @@ export class ProcessOutput {
   }
 
   #takeWaiting(): Buffer {
-    if (this.#isCut) this.#waiting.unshift(Buffer.of(newline));
-    this.#isCut = false;
+    if (this.#isTruncated) this.#waiting.unshift(Buffer.of(newline));
+    this.#isTruncated = false;
     const bytes = Buffer.concat(this.#waiting);
     this.#waiting = [];
     this.#waitingBytes = 0;
@@ -78,7 +78,7 @@ export class ProcessOutput {
         return;
       }
       if (error) {
-        this.#isCut = this.#lastByte !== newline;
+        this.#isTruncated = this.#lastByte !== newline;
         this.#drop(bytes, error.message);
       } else {
         this.#lastByte = bytes[written - 1];

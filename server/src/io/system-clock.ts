@@ -1,4 +1,4 @@
-import { doubling, Histogram } from '../metrics/histogram.ts';
+import { exponentialBuckets, Histogram } from '../metrics/histogram.ts';
 import type { Cancel, Clock } from '../ports.ts';
 
 export class SystemClock implements Clock {
@@ -6,7 +6,7 @@ export class SystemClock implements Clock {
    * How late the timers have run, which is the delay of the event loop. `monitorEventLoopDelay`
    * would wake an idle process, and its percentiles cannot be aggregated over members and time.
    */
-  readonly delaySeconds = new Histogram(doubling(0.001, 14));
+  readonly delaySeconds = new Histogram(exponentialBuckets(0.001, 14));
 
   monotonicMs(): number {
     return performance.now();

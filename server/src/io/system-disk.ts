@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { messageOf } from '@lockstep/client/internal/base';
-import type { Created, Disk, DiskFile, Done } from '../ports.ts';
+import type { CreateCallback, Disk, DiskFile, Done } from '../ports.ts';
 import { WriteSpeed } from './write-speed.ts';
 
 const { O_WRONLY } = fs.constants;
@@ -102,7 +102,7 @@ export class SystemDisk implements Disk {
     });
   }
 
-  create(name: string, done: Created): void {
+  create(name: string, done: CreateCallback): void {
     const path = this.#path(name);
     fs.open(path, 'wx+', ownerOnly.file, (error, descriptor) => {
       if (error !== null) return done(error);

@@ -16,12 +16,12 @@ export interface TcpPeerLinkOptions {
 const prefixBytes = 8;
 const keepAliveMs = 5_000;
 /** After this amount, other work runs before the next read. Otherwise Node reads up to 2 MiB at a time. */
-const receivedBytesPerTurn = 512 * 1024;
+const bytesPerIteration = 512 * 1024;
 /** Maximum size of the first frame, which identifies the connecting member. */
 const firstFrameBytesMax = 64 * 1024;
 
-const closedByOther = 'closed by the other member';
-const closedUnanswered = `${closedByOther} without a response: either it is still starting, or only one side has peer TLS enabled`;
+const closedByPeer = 'closed by the other member';
+const closedUnanswered = `${closedByPeer} without a response: either it is still starting, or only one side has peer TLS enabled`;
 
 /** A TCP connection to another member. Every frame has a checksum. */
 export class TcpPeerLink implements PeerLink {
@@ -69,7 +69,7 @@ export class TcpPeerLink implements PeerLink {
     socket.on('data', (chunk: Uint8Array) => this.#receive(chunk));
     socket.on('drain', () => handler.drained());
     socket.on('error', (error) => this.fail(connectionFailure(error)));
-    socket.on('end', () => this.fail(this.#wasAnswered ? closedByOther : closedUnanswered));
+    socket.on('end', () => this.fail(this.#wasAnswered ? closedByPeer : closedUnanswered));
     socket.on('close', () => this.fail('closed'));
     const waitsFor = this.#options.side === 'dialed' ? 'could not connect' : 'no data received';
     this.#timeout = setTimeout(
@@ -118,7 +118,7 @@ export class TcpPeerLink implements PeerLink {
 
   #receive(chunk: Uint8Array): void {
     this.#receivedSincePause += chunk.length;
-    if (this.#receivedSincePause >= receivedBytesPerTurn) this.#pauseForTurn();
+    if (this.#receivedSincePause >= bytesPerIteration) this.#yieldToEventLoop();
     this.#chunks.push(chunk);
     this.#chunkBytes += chunk.length;
     while (!this.#ended && this.#chunkBytes >= this.#needed) {
@@ -132,7 +132,7 @@ export class TcpPeerLink implements PeerLink {
     }
   }
 
-  #pauseForTurn(): void {
+  #yieldToEventLoop(): void {
     this.#receivedSincePause = 0;
     this.#socket.pause();
     setImmediate(() => this.#socket.resume());

@@ -36,7 +36,7 @@ export class ApplyLoop {
   #next = 0;
   #command: Command | undefined;
   #readIndex = 0;
-  #whenWhole: ((error: ErrorCode | undefined) => void)[] = [];
+  #onConsistent: ((error: ErrorCode | undefined) => void)[] = [];
 
   constructor(events: ApplyEvents) {
     this.#events = events;
@@ -67,7 +67,7 @@ export class ApplyLoop {
   /** Calls back as soon as no command is partially applied, which may be immediately. */
   whenWhole(done: (error: ErrorCode | undefined) => void): void {
     if (this.isWhole) done(undefined);
-    else this.#whenWhole.push(done);
+    else this.#onConsistent.push(done);
   }
 
   /** Adds entries after those that wait for the command in progress. */
@@ -119,7 +119,7 @@ export class ApplyLoop {
     this.#command = undefined;
     this.#events.machine().store.publish();
     this.#events.applied(command.entry, command.result);
-    this.#reportWhole(undefined);
+    this.#notifyConsistent(undefined);
     return true;
   }
 
@@ -128,13 +128,13 @@ export class ApplyLoop {
     this.#entries = [];
     this.#next = 0;
     this.#command = undefined;
-    this.#reportWhole(error);
+    this.#notifyConsistent(error);
   }
 
-  #reportWhole(error: ErrorCode | undefined): void {
-    if (this.#whenWhole.length === 0) return;
-    const waiting = this.#whenWhole;
-    this.#whenWhole = [];
+  #notifyConsistent(error: ErrorCode | undefined): void {
+    if (this.#onConsistent.length === 0) return;
+    const waiting = this.#onConsistent;
+    this.#onConsistent = [];
     for (const done of waiting) done(error);
   }
 }

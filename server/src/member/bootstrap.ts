@@ -66,19 +66,19 @@ export function existingMember(disk: Disk): ClusterMember | undefined {
   return { clusterId, memberId, members: [] };
 }
 
-type Ready = (error: Error | undefined, recovered?: Recovered) => void;
+type OpenCallback = (error: Error | undefined, recovered?: Recovered) => void;
 
 /**
  * Creates a data directory, or opens an existing one: restores the newest valid snapshot and reads the log
  * after it. All state is durable when `ready` is called. Errors are sentences for the operator.
  */
-export function openDirectory(disk: Disk, options: BootstrapOptions, ready: Ready): void {
+export function openDirectory(disk: Disk, options: BootstrapOptions, ready: OpenCallback): void {
   openOrCreate(disk, options, (error, recovered) =>
     ready(error && withAdvice(error, options.identity.name, disk.location), recovered),
   );
 }
 
-function openOrCreate(disk: Disk, options: BootstrapOptions, ready: Ready): void {
+function openOrCreate(disk: Disk, options: BootstrapOptions, ready: OpenCallback): void {
   try {
     const found = readDataDirectory(disk);
     if (found?.complete) {
@@ -122,7 +122,7 @@ function recreate(
   disk: Disk,
   options: BootstrapOptions,
   { wal, identity }: Recovered,
-  ready: Ready,
+  ready: OpenCallback,
 ): void {
   const { directoryId } = identity;
   const next = { ...options, identity: { ...options.identity, directoryId } };
@@ -151,7 +151,7 @@ function withClusterWarning(
  * Marks the directory complete as the last step, so that a crash leaves an incomplete directory and not a
  * broken one.
  */
-function create(disk: Disk, options: BootstrapOptions, ready: Ready): void {
+function create(disk: Disk, options: BootstrapOptions, ready: OpenCallback): void {
   const { identity } = options;
   const machine = new Machine(options.members, buildOf(options));
   writeDataDirectory(disk, { identity, complete: false }, (error) => {
@@ -173,7 +173,7 @@ export function createWith(
   disk: Disk,
   options: Omit<BootstrapOptions, 'members' | 'founding' | 'build'>,
   state: { readonly snapshot: SnapshotMeta; readonly machine: Machine },
-  ready: Ready,
+  ready: OpenCallback,
 ): void {
   const { identity } = options;
   const { snapshot, machine } = state;
@@ -233,15 +233,15 @@ function saveMachine(
   next();
 }
 
-function reopen(disk: Disk, options: BootstrapOptions, ready: Ready): void {
+function reopen(disk: Disk, options: BootstrapOptions, ready: OpenCallback): void {
   const { identity } = options;
   let machine: Machine | undefined;
   // Restores while verifying, so that a large state is read only once.
   const files = new SnapshotFiles(disk, identity, (snapshot) => {
-    machine = restored(snapshot, buildOf(options));
+    machine = restoreMachine(snapshot, buildOf(options));
   });
   const { newest } = files;
-  if (newest === undefined || machine === undefined) throw files.damaged[0] ?? noSnapshot(disk);
+  if (newest === undefined || machine === undefined) throw files.damaged[0] ?? noSnapshotError(disk);
   const state = machine;
   const snapshot = newest.meta;
   const settings = {
@@ -283,7 +283,7 @@ export function buildOf({
   return { ...build, versions: { lowest, highest: Math.min(highest, clusterVersionMax) } };
 }
 
-export function restored(snapshot: SnapshotReader, build: Build): Machine {
+export function restoreMachine(snapshot: SnapshotReader, build: Build): Machine {
   const restorer = new MachineRestorer(new Machine([], build));
   for (const chunk of snapshot.chunks()) restorer.push(chunk);
   return restorer.finish();
@@ -304,7 +304,7 @@ function checkVersion({ hardState, entries }: RecoveredLog, build: Build): void 
   }
 }
 
-function noSnapshot(disk: Disk): IncompleteDataError {
+function noSnapshotError(disk: Disk): IncompleteDataError {
   return new IncompleteDataError(
     `${disk.location} does not contain a snapshot, and its log cannot be replayed without one.`,
   );

@@ -66,7 +66,7 @@ export class ClusterTime {
     const latestFirst = [own, ...this.#offsetsMs.values()].sort((one, other) => other - one);
     const reached = latestFirst[Math.floor(latestFirst.length / 2)] ?? own;
     this.#shiftMs = Math.abs(reached - own) > toleranceMs ? reached : own;
-    const differing = this.#differing();
+    const differing = this.#clockSkews();
     for (const id of this.#reported) if (!differing.has(id)) this.#reported.delete(id);
     for (const [id, aheadMs] of differing) {
       if (!this.#reported.has(id)) this.#host.clockDiffers(id, aheadMs);
@@ -75,15 +75,15 @@ export class ClusterTime {
   }
 
   /** Returns how far ahead of the local clock each skewed peer's clock is. */
-  #differing(): Map<string, number> {
+  #clockSkews(): Map<string, number> {
     const own = this.#clock.wallMs() - this.#clock.monotonicMs();
     const all = [...this.#offsetsMs].map(([id, offsetMs]) => [id, offsetMs - own] as const);
     return new Map(all.filter(([, aheadMs]) => Math.abs(aheadMs) > toleranceMs));
   }
 
   problems(nameOf: (memberId: string) => string): string[] {
-    const problems = [...this.#differing()].map(([id, aheadMs]) =>
-      clockSentence(nameOf(id), aheadMs),
+    const problems = [...this.#clockSkews()].map(([id, aheadMs]) =>
+      clockSkewMessage(nameOf(id), aheadMs),
     );
     const wrongDates = this.wrongDates();
     return wrongDates === undefined ? problems : [...problems, wrongDates];
@@ -94,18 +94,18 @@ export class ClusterTime {
     const aheadMs = 1000 * this.#host.storedSeconds() - this.nowMs();
     if (aheadMs <= 6 * toleranceMs) return undefined;
     return (
-      `an earlier write has a timestamp ${span(aheadMs)} in the future, and new writes inherit ` +
+      `an earlier write has a timestamp ${formatDuration(aheadMs)} in the future, and new writes inherit ` +
       'that timestamp. Fix the clocks, and use revisions instead of times. If the clocks are ' +
       'already correct, compact at the current revision to discard the history with the bad timestamps'
     );
   }
 }
 
-export function clockSentence(name: string, aheadMs: number): string {
-  return `the clock on ${name} is ${span(Math.abs(aheadMs))} ${aheadMs > 0 ? 'ahead of' : 'behind'} this member's clock; synchronize the clocks`;
+export function clockSkewMessage(name: string, aheadMs: number): string {
+  return `the clock on ${name} is ${formatDuration(Math.abs(aheadMs))} ${aheadMs > 0 ? 'ahead of' : 'behind'} this member's clock; synchronize the clocks`;
 }
 
-function span(ms: number): string {
+function formatDuration(ms: number): string {
   const seconds = Math.round(ms / 1000);
   if (seconds < 2 * 3_600) return `${seconds} s`;
   return seconds < 2 * 86_400

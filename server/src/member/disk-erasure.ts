@@ -41,7 +41,7 @@ export class DiskErasure {
 
   /** Must not be called while a snapshot is saved or received. */
   step(index: number, appliedIndex: number): void {
-    if (this.#isRemoving || !this.isPending(index) || !this.#hasRoom(index)) return;
+    if (this.#isRemoving || !this.isPending(index) || !this.#hasSpace(index)) return;
     const needed = this.#wal.closeUpTo(index, this.#events.changed);
     if (needed === undefined || appliedIndex < needed) return;
     if (this.#files.newestIndex < needed) return this.#events.saveSnapshot();
@@ -55,14 +55,14 @@ export class DiskErasure {
   }
 
   /** All members do this work at the same time, so full disks would stop all of them. */
-  #hasRoom(index: number): boolean {
+  #hasSpace(index: number): boolean {
     if (this.#begunIndex === index || this.#files.newestIndex >= index) return true;
-    const lacking = this.#events.stateBytes() - this.#wal.spareBytes;
-    if (lacking <= 0) this.#begunIndex = index;
+    const shortfall = this.#events.stateBytes() - this.#wal.spareBytes;
+    if (shortfall <= 0) this.#begunIndex = index;
     else if (this.#postponedIndex !== index) {
       this.#postponedIndex = index;
-      this.#events.postponed(lacking);
+      this.#events.postponed(shortfall);
     }
-    return lacking <= 0;
+    return shortfall <= 0;
   }
 }

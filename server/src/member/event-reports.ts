@@ -4,12 +4,12 @@ import type { MemberTable } from '../core/cluster/member-table.ts';
 import type { LostEntries } from '../core/raft/ready.ts';
 import type { Membership } from '../core/raft/types.ts';
 import { discardSentence, type Shortage } from './background/early-discards.ts';
-import { clockSentence } from './cluster-time.ts';
+import { clockSkewMessage } from './cluster-time.ts';
 import { lossSentence } from './disk-losses.ts';
 import type { MemberEvent, MemberEventName } from './events.ts';
 
 const slowWriteMs = 500;
-const slowAgainTicks = 100;
+const slowWarningTicks = 100;
 /** Limit of remembered refusals. A refusal is reported once, not at each attempt to connect. */
 const refusalsMax = 256;
 
@@ -94,7 +94,7 @@ export class EventReports {
   clockDiffers(ofId: string, aheadMs: number): void {
     const of = this.#nameOf(ofId);
     const seconds = Math.round(aheadMs / 1000);
-    this.#report('clock_differs', clockSentence(of, aheadMs), { of, ofId, seconds });
+    this.#report('clock_differs', clockSkewMessage(of, aheadMs), { of, ofId, seconds });
   }
 
   snapshotSaved(saved: { index: number; term: number; bytes: number; ms: number }): void {
@@ -173,7 +173,7 @@ export class EventReports {
   }
 
   peerUnreachable(peerId: string, address: string, reason: string): void {
-    if (!this.#isNews(address, reason)) return;
+    if (!this.#isNewRefusal(address, reason)) return;
     const peer = this.#nameOf(peerId);
     const fields = { peer, peerId, address, reason };
     this.#report('peer_unreachable', `cannot connect to ${peer} at ${address}: ${reason}`, fields);
@@ -187,7 +187,7 @@ export class EventReports {
 
   /** Called when this member refuses the link of another member. Reports each reason once. */
   memberRefused(other: { name: string; memberId: string; address: string }, reason: string): void {
-    if (!this.#isNews(other.memberId, reason)) return;
+    if (!this.#isNewRefusal(other.memberId, reason)) return;
     const { name: peer, memberId: peerId, address } = other;
     const sentence = `rejected a connection from ${peer} at ${address}: ${reason}`;
     this.#report('member_refused', sentence, { peer, peerId, address, reason });
@@ -195,14 +195,14 @@ export class EventReports {
 
   /** Called when another member rejects a connection from this member. */
   refused(address: string, reason: string): void {
-    if (!this.#isNews(address, reason)) return;
+    if (!this.#isNewRefusal(address, reason)) return;
     this.#report('refused', `${address} rejected the connection from this member: ${reason}`, {
       address,
       reason,
     });
   }
 
-  #isNews(subject: string, reason: string): boolean {
+  #isNewRefusal(subject: string, reason: string): boolean {
     if (this.#refusals.get(subject) === reason) return false;
     if (this.#refusals.size >= refusalsMax) this.#refusals.clear();
     this.#refusals.set(subject, reason);
@@ -218,7 +218,7 @@ export class EventReports {
   logWriteTook(writeMs: number): void {
     if (this.#quietTicks > 0) this.#quietTicks--;
     if (writeMs < slowWriteMs || this.#quietTicks > 0) return;
-    this.#quietTicks = slowAgainTicks;
+    this.#quietTicks = slowWarningTicks;
     const ms = Math.round(writeMs);
     this.#report('slow_disk', `slow disk: a Raft log write took ${ms} ms`, { ms });
   }

@@ -4,7 +4,7 @@ import type { Links } from './peers/links.ts';
 import type { Peer } from './peers/peer.ts';
 
 /** Longer than the round trip of a pre-vote within a data centre. */
-const turnMs = 10;
+const staggerMs = 10;
 
 export interface FailoverHost {
   readonly raft: Raft;
@@ -40,15 +40,15 @@ export class Failover {
   /** Called when a dial has failed, or a member has closed its link. */
   check(memberId: string): void {
     const { raft, links, running } = this.#host;
-    if (running && memberId === raft.leader && links.isGone(memberId)) this.#takeTurns();
+    if (running && memberId === raft.leader && links.isGone(memberId)) this.#startEarlyElection();
   }
 
   /** Must be called before Raft's tick. */
   tick(): void {
-    if (this.#host.raft.isLeaderOverdue) this.#takeTurns();
+    if (this.#host.raft.isLeaderOverdue) this.#startEarlyElection();
   }
 
-  #takeTurns(): void {
+  #startEarlyElection(): void {
     const { raft } = this.#host;
     raft.leaderGone();
     const step = (): void => {
@@ -56,7 +56,7 @@ export class Failover {
       this.#host.wakeUp();
     };
     this.#stop();
-    this.#stop = this.#clock.every(turnMs, step);
+    this.#stop = this.#clock.every(staggerMs, step);
     step();
   }
 

@@ -17,7 +17,7 @@ interface Host {
 
 const reportAgainMs = 60_000;
 
-interface View {
+interface RaftStatus {
   readonly id: string;
   readonly role: string;
   readonly leader: string;
@@ -28,10 +28,10 @@ interface View {
 export class Leadership {
   readonly #host: Host;
   readonly #reports: EventReports;
-  #known = noMember;
+  #knownLeader = noMember;
   /** The most recent known leader. */
-  #last = noMember;
-  #led = false;
+  #lastLeader = noMember;
+  #wasLeader = false;
   #leaderlessTicks = 0;
   /** Number of leader changes (etcd's leader_changes_seen_total). */
   changes = 0;
@@ -52,7 +52,7 @@ export class Leadership {
     // An added member already belongs to the cluster, and starts without a snapshot.
     if (!joined && raft.lastIndex > 0) return isRestored ? 'restored' : 'empty';
     if (raft.leader !== noMember) return 'led';
-    return this.#last === noMember ? 'starting' : 'leaderless';
+    return this.#lastLeader === noMember ? 'starting' : 'leaderless';
   }
 
   tick(): void {
@@ -66,26 +66,26 @@ export class Leadership {
   }
 
   /** Called once per iteration of the member's loop. */
-  update({ id, role, leader, term }: View): void {
+  update({ id, role, leader, term }: RaftStatus): void {
     const leads = role === 'leader';
-    if (leads === this.#led && leader === this.#known) return;
-    const before = this.#known;
-    this.#known = leader;
-    if (this.#led && !leads) this.#reports.steppedDown(term);
-    if (!this.#led && leads) this.#reports.becameLeader(term);
-    this.#led = leads;
+    if (leads === this.#wasLeader && leader === this.#knownLeader) return;
+    const before = this.#knownLeader;
+    this.#knownLeader = leader;
+    if (this.#wasLeader && !leads) this.#reports.steppedDown(term);
+    if (!this.#wasLeader && leads) this.#reports.becameLeader(term);
+    this.#wasLeader = leads;
     if (leader === before) return;
     if (leader === noMember) {
       if (before !== id) this.#reports.leaderLost(before, term);
       return;
     }
     if (leader !== id) this.#reports.leaderElected(leader, term);
-    if (leader !== this.#last) this.changes++;
-    this.#last = leader;
+    if (leader !== this.#lastLeader) this.changes++;
+    this.#lastLeader = leader;
   }
 }
 
-const waitsOf = {
+const waitMessages = {
   empty:
     'this member has no data and is waiting for all voters or for a leader. If it lost its disk, replace it',
   restored:
@@ -105,7 +105,7 @@ function leaderlessReasons({ options, raft, links, joined }: Host, stage: Stage)
       ({ other }) =>
         `${other.name} has not connected back to ${options.peerAddress} (check DNS and firewalls)`,
     );
-  const waits = stage === 'restored' ? waitsOf.restored : waitsOf.empty;
+  const waits = stage === 'restored' ? waitMessages.restored : waitMessages.empty;
   const needed = joined ? `electing a leader requires ${Math.floor(voters.length / 2) + 1}` : waits;
   return [
     ...links.problems(),

@@ -34,7 +34,7 @@ import { highestForAll } from './membership/cluster-upgrade.ts';
 import { Joining, refusedError, unknownIdError } from './membership/joining.ts';
 import { MembershipKeeper } from './membership/keeper.ts';
 import { Registration } from './membership/registration.ts';
-import { Strangers } from './membership/strangers.ts';
+import { ForeignPeers } from './membership/strangers.ts';
 import type { MemberOptions } from './options.ts';
 import { PausedWork } from './paused-work.ts';
 import { CommitNotices } from './peers/commit-notices.ts';
@@ -46,12 +46,12 @@ import { RevisionWaits } from './revision-waits.ts';
 import { type SavePoint, Snapshots, type SnapshotsEvents } from './snapshots/snapshots.ts';
 
 /** An iteration yields to the event loop after this long. */
-const turnMsMax = 8;
+const iterationMsMax = 8;
 /**
  * This many unsent proposals trigger an immediate iteration. If fifty arrive in one socket read,
  * the first are written to disk while the rest are parsed.
  */
-const proposalsForTurn = 16;
+const eagerProposalsMin = 16;
 
 /**
  * One member: the loop that connects the Raft core to the disk, clock and network. Start reading
@@ -81,7 +81,7 @@ export class Member {
   readonly health: Health;
   readonly #stepDown: StepDown = new StepDown(this);
   readonly membership: MembershipKeeper;
-  readonly strangers: Strangers;
+  readonly strangers: ForeignPeers;
   readonly losses = new DiskLosses();
   readonly blockingWrites = new BlockingWrites();
   readonly #reports: EventReports;
@@ -89,7 +89,7 @@ export class Member {
   readonly erasure: DiskErasure;
   readonly disk: DiskSpace;
   readonly quota: Quota;
-  readonly #turns: TurnScheduler;
+  readonly #loop: LoopScheduler;
   readonly #paused: PausedWork;
   readonly #clock: Clock;
   readonly wal: Wal;
@@ -122,7 +122,7 @@ export class Member {
   ) {
     this.options = options;
     this.#clock = ports.clock;
-    this.#turns = new TurnScheduler(this.#clock, () => this.#takeTurn());
+    this.#loop = new LoopScheduler(this.#clock, () => this.#runIteration());
     this.#paused = new PausedWork(this.#clock);
     this.wal = recovered.wal;
     this.#writes = new DurableWrites(recovered.wal, () => this.wakeUp());
@@ -163,7 +163,7 @@ export class Member {
     this.reads = new Reads(options.incarnation, options.raft.electionTicks);
     this.links = new Links(ports.network, this.#linksEvents());
     this.quota = new Quota(this);
-    this.strangers = new Strangers(ports, this);
+    this.strangers = new ForeignPeers(ports, this);
     this.#notices = new CommitNotices(this.links, this.#clock);
     const { voters } = this.raft.membership;
     const knowsItself = () => this.#machine.members.get(options.memberId) !== undefined;
@@ -268,7 +268,7 @@ export class Member {
       done,
     );
     // The disk is idle and there is enough to write: do not wait for the rest of the socket read.
-    if (this.#writes.isIdle && this.proposals.unsent >= proposalsForTurn) this.#turns.now();
+    if (this.#writes.isIdle && this.proposals.unsent >= eagerProposalsMin) this.#loop.now();
     this.wakeUp();
   }
 
@@ -339,26 +339,26 @@ export class Member {
 
   /** Schedules an iteration. Call it when there is new work, such as memory to free. */
   wakeUp(): void {
-    if (this.#state === 'running') this.#turns.soon();
+    if (this.#state === 'running') this.#loop.soon();
   }
 
-  #takeTurn(): void {
+  #runIteration(): void {
     if (this.#state !== 'running') return;
     try {
-      this.#turn();
+      this.#iterate();
     } catch (error) {
       this.fail(error instanceof Error ? error : new InvariantError(String(error)));
     }
   }
 
-  #turn(): void {
+  #iterate(): void {
     if (this.#joining.joined) {
       this.raft.persisted(this.#writes.durableBatch);
       for (const message of this.#messages.splice(0)) this.raft.step(message);
-      this.#offer();
+      this.#submitPending();
     }
     if (this.#tickDue) this.#doTick();
-    const caughtUp = this.#carryOut();
+    const caughtUp = this.#processReady();
     this.snapshots.settleReceived();
     this.membership.step();
     this.#settle();
@@ -368,7 +368,7 @@ export class Member {
     if (!caughtUp || more) this.wakeUp();
   }
 
-  #offer(): void {
+  #submitPending(): void {
     const { raft } = this;
     const diskKeepsUp = this.wal.queuedBytes() < this.options.raft.uncommittedBytesMax;
     // The link from the leader may open before the link to it, and anything sent until then would
@@ -412,12 +412,12 @@ export class Member {
     this.#stepDown.tick();
     this.#conflict.tick();
     this.membership.tick();
-    this.#offer();
+    this.#submitPending();
   }
 
   /** Processes Raft's output until the iteration's time is up. Returns false if output remains. */
-  #carryOut(): boolean {
-    const until = this.#clock.monotonicMs() + turnMsMax;
+  #processReady(): boolean {
+    const until = this.#clock.monotonicMs() + iterationMsMax;
     this.#apply();
     for (;;) {
       const ready = this.raft.take();
@@ -586,7 +586,7 @@ export class Member {
           });
         });
       },
-      lookedUp: (link) => this.#lookedUp(link),
+      lookedUp: (link) => this.#answerLookup(link),
       answer: (peer, frame) => {
         if (frame.type === 'snapshotReply') this.snapshots.replied(peer, frame.ok);
         else if (frame.type === 'inquiryReply') {
@@ -630,7 +630,7 @@ export class Member {
     };
   }
 
-  #lookedUp(...[link]: Parameters<LinksEvents['lookedUp']>): void {
+  #answerLookup(...[link]: Parameters<LinksEvents['lookedUp']>): void {
     // A member that has not joined does not know the cluster either.
     if (!this.joined) return link.close();
     this.readIndex((error) => {
@@ -745,16 +745,16 @@ function tooFarBehind(raft: Raft, change: MembershipChange): string | undefined 
 }
 
 /** Schedules the iterations of a member's loop. Iterations never nest. */
-class TurnScheduler {
+class LoopScheduler {
   readonly #clock: Clock;
-  readonly #turn: () => void;
+  readonly #iterate: () => void;
   #isDue = false;
   #isRunning = false;
 
   /** @param iterate must not throw. */
-  constructor(clock: Clock, turn: () => void) {
+  constructor(clock: Clock, iterate: () => void) {
     this.#clock = clock;
-    this.#turn = turn;
+    this.#iterate = iterate;
   }
 
   /** Schedules an iteration after the events that have already arrived. */
@@ -771,7 +771,7 @@ class TurnScheduler {
   now(): void {
     if (this.#isRunning) return;
     this.#isRunning = true;
-    this.#turn();
+    this.#iterate();
     this.#isRunning = false;
   }
 }

@@ -1,7 +1,7 @@
 import type { Clock } from '../ports.ts';
 
 /** A step takes up to a millisecond. */
-const stepsPerTurn = 8;
+const stepsPerIteration = 8;
 
 /**
  * Long reads waiting for their next step. Only a few resume per event loop iteration, in FIFO
@@ -21,7 +21,7 @@ export class PausedWork {
   }
 
   readonly #resumeSome = (): void => {
-    const due = this.#waiting.splice(0, stepsPerTurn);
+    const due = this.#waiting.splice(0, stepsPerIteration);
     if (this.#waiting.length > 0) this.#clock.defer(this.#resumeSome);
     for (const resume of due) resume();
   };

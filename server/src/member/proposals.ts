@@ -15,7 +15,7 @@ import type { MemberOptions } from './options.ts';
 import { SequenceQueue } from './sequence-queue.ts';
 
 /** Members of version 1.0 cannot read a snapshot with a larger value. */
-const releasedBytesMax = 7 * 1024 * 1024;
+const legacyBytesMax = 7 * 1024 * 1024;
 
 /** The outcome of a proposal. After an `ambiguous` error code, the command may have been applied or may still be. */
 export type Outcome =
@@ -29,7 +29,7 @@ export interface Proposal {
   readonly checkedRevision?: number | undefined;
 }
 
-interface Waiting {
+interface Waiter {
   readonly sequence: number;
   readonly payload: Uint8Array;
   readonly done: (outcome: Outcome) => void;
@@ -53,17 +53,17 @@ interface ProposalsOptions {
 /** Limit of a forwarded batch, which is sent as one message. */
 const batchBytesMax = 1024 * 1024;
 
-function lateCode({ term, earlyTicks }: Waiting): ErrorCode {
+function timeoutCodeOf({ term, earlyTicks }: Waiter): ErrorCode {
   if (term !== undefined) return 'timeout';
   return earlyTicks === undefined ? 'no_leader' : 'cluster_too_old';
 }
 
 /** Returns the proposals from `start` on that fit in one batch; at least one. */
-function firstOf(unsent: readonly Waiting[], start: number): Waiting[] {
+function nextBatch(unsent: readonly Waiter[], start: number): Waiter[] {
   let bytes = 0;
   let end = start;
   while (end < unsent.length) {
-    bytes += (unsent[end] as Waiting).payload.length;
+    bytes += (unsent[end] as Waiter).payload.length;
     if (bytes > batchBytesMax && end > start) break;
     end++;
   }
@@ -86,8 +86,8 @@ export class Proposals {
   readonly #seconds: () => number;
   readonly #earlyTicksMax: number;
   /** Oldest first, which also sorts the callers by deadline. */
-  readonly #waiting = new SequenceQueue<Waiting>();
-  #unsent: Waiting[] = [];
+  readonly #waiting = new SequenceQueue<Waiter>();
+  #unsent: Waiter[] = [];
   #bytes = 0;
   #lastBatch: number;
   #appliedTerm = 0;
@@ -137,7 +137,7 @@ export class Proposals {
     const first = build.firstVersionOf(command);
     const lowest = authInfo === undefined ? first : Math.max(first, authVersion);
     const version = clusterVersion < writeOriginSince ? lowest : Math.max(lowest, writeOriginSince);
-    if (version > clusterVersion && version > this.#highestToCome()) {
+    if (version > clusterVersion && version > this.#reachableVersion()) {
       this.failed++;
       return done({ ok: false, code: 'cluster_too_old' });
     }
@@ -152,7 +152,7 @@ export class Proposals {
       this.#seconds(),
       checkedRevision,
     );
-    if (payload.length > releasedBytesMax && clusterVersion < largeValuesSince) {
+    if (payload.length > legacyBytesMax && clusterVersion < largeValuesSince) {
       this.failed++;
       return done({ ok: false, code: 'cluster_too_old' });
     }
@@ -160,7 +160,7 @@ export class Proposals {
       this.failed++;
       return done({ ok: false, code: 'too_many_requests' });
     }
-    const waiting: Waiting = {
+    const waiting: Waiter = {
       sequence,
       payload,
       done,
@@ -190,7 +190,7 @@ export class Proposals {
     propose: (payloads: readonly Uint8Array[], batch: number) => DropReason | undefined,
   ): void {
     const { clusterVersion } = this.#machine();
-    const early: Waiting[] = [];
+    const early: Waiter[] = [];
     const unsent = this.#unsent.filter((waiting) => {
       if (!this.#isWaiting(waiting)) return false;
       if (waiting.version <= clusterVersion) return true;
@@ -202,7 +202,7 @@ export class Proposals {
     const held = early.length === 0 ? early : this.#awaitVersion(early);
     let sent = 0;
     while (sent < unsent.length) {
-      const chunk = firstOf(unsent, sent);
+      const chunk = nextBatch(unsent, sent);
       const reason = this.#offerBatch(chunk, term, propose);
       if (reason === 'too_many_requests') this.#refuse(chunk);
       else if (reason !== undefined) break;
@@ -216,8 +216,8 @@ export class Proposals {
    * support. A new cluster starts at the lowest version and reaches the highest common version as soon as its
    * members are linked.
    */
-  #awaitVersion(early: readonly Waiting[]): Waiting[] {
-    const highest = this.#highestToCome();
+  #awaitVersion(early: readonly Waiter[]): Waiter[] {
+    const highest = this.#reachableVersion();
     return early.filter((waiting) => {
       waiting.earlyTicks ??= 0;
       if (waiting.version <= highest) return true;
@@ -226,12 +226,12 @@ export class Proposals {
     });
   }
 
-  #highestToCome(): number {
+  #reachableVersion(): number {
     return this.#highestForAll() ?? Number.POSITIVE_INFINITY;
   }
 
   #offerBatch(
-    batched: readonly Waiting[],
+    batched: readonly Waiter[],
     term: number,
     propose: (payloads: readonly Uint8Array[], batch: number) => DropReason | undefined,
   ): DropReason | undefined {
@@ -247,7 +247,7 @@ export class Proposals {
     return undefined;
   }
 
-  #refuse(refused: readonly Waiting[]): void {
+  #refuse(refused: readonly Waiter[]): void {
     for (const waiting of refused) this.#settle(waiting, { ok: false, code: 'too_many_requests' });
   }
 
@@ -258,7 +258,7 @@ export class Proposals {
     this.#proposeAgain(dropped);
   }
 
-  #proposeAgain(again: readonly Waiting[]): void {
+  #proposeAgain(again: readonly Waiter[]): void {
     for (const waiting of again) {
       waiting.term = undefined;
       waiting.batch = 0;
@@ -275,7 +275,7 @@ export class Proposals {
     this.#settle(waiting, { ok: true, reply: applied.reply, revision: applied.revision, term });
   }
 
-  #callerOf(origin: Origin): Waiting | undefined {
+  #callerOf(origin: Origin): Waiter | undefined {
     return origin.incarnation === this.#incarnation
       ? this.#waiting.get(origin.sequence)
       : undefined;
@@ -324,7 +324,7 @@ export class Proposals {
     for (;;) {
       const waiting = this.#waiting.oldest;
       if (waiting === undefined || waiting.deadlineTick > tick) break;
-      this.#settle(waiting, { ok: false, code: lateCode(waiting) });
+      this.#settle(waiting, { ok: false, code: timeoutCodeOf(waiting) });
     }
     // Without a leader, `offer` is not called and would not remove expired proposals.
     if (this.#unsent.length > 0) {
@@ -332,7 +332,7 @@ export class Proposals {
     }
   }
 
-  #isWaiting({ sequence }: Waiting): boolean {
+  #isWaiting({ sequence }: Waiter): boolean {
     return this.#waiting.get(sequence) !== undefined;
   }
 
@@ -341,7 +341,7 @@ export class Proposals {
     this.#unsent = [];
   }
 
-  #settle(waiting: Waiting, outcome: Outcome): void {
+  #settle(waiting: Waiter, outcome: Outcome): void {
     this.#waiting.delete(waiting.sequence);
     this.#bytes -= waiting.payload.length;
     if (!outcome.ok) this.failed++;

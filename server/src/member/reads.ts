@@ -3,14 +3,14 @@ import { firstNumberOf } from './incarnation.ts';
 
 type Done = (error: ErrorCode | undefined) => void;
 
-interface Waiting {
+interface PendingRead {
   readonly done: Done;
   readonly deadlineTick: number;
 }
 
 interface Round {
   readonly context: number;
-  readonly reads: readonly Waiting[];
+  readonly reads: readonly PendingRead[];
   readonly askedAtTick: number;
   readonly term: number;
 }
@@ -30,10 +30,10 @@ export class Reads {
   /** True if the member needs a read index even when no read is waiting. */
   needsIndex = false;
   readonly #retryTicks: number;
-  #waiting: Waiting[] = [];
+  #waiting: PendingRead[] = [];
   #round: Round | undefined;
   /** Confirmed reads that wait until their read index is applied. */
-  #confirmed: { index: number; reads: readonly Waiting[] }[] = [];
+  #confirmed: { index: number; reads: readonly PendingRead[] }[] = [];
 
   /** @param retryTicks time after which a round without an answer is repeated. */
   constructor(incarnation: number, retryTicks: number) {
@@ -89,7 +89,7 @@ export class Reads {
       this.slowRounds++;
       this.#restartRound();
     }
-    const isLate = ({ deadlineTick }: Waiting): boolean => deadlineTick <= tick;
+    const isLate = ({ deadlineTick }: PendingRead): boolean => deadlineTick <= tick;
     const late = this.#waiting.filter(isLate);
     if (late.length > 0) this.#waiting = this.#waiting.filter((read) => !isLate(read));
     for (const { done } of late) done('no_leader');

@@ -6,11 +6,11 @@ import type { LeaseId } from '@lockstep/client/protocol';
 import type { Steps } from '../core/base/steps.ts';
 import { emptyBytes, type KeyValue, type TxnRequest, withoutValue } from '../core/model.ts';
 import { Pace } from '../core/mvcc/pace.ts';
-import { type Past, readChanges, recall } from '../core/mvcc/past.ts';
+import { type HistorySource, readChanges, readAsOf } from '../core/mvcc/past.ts';
 import type { MvccStore } from '../core/mvcc/store.ts';
 import type { StoreTxn } from '../core/mvcc/store-txn.ts';
 import { runTxn, type TxnOutcome } from '../core/mvcc/txn.ts';
-import { type Place, type Standing, StandingFinder } from '../core/standing.ts';
+import { type Place, type QueuePosition, PositionFinder } from '../core/standing.ts';
 import type {
   ChangesReply,
   ChangesRequest,
@@ -24,14 +24,14 @@ import type {
 import type { Member } from './member.ts';
 
 /** Visiting this many keys takes a fraction of a millisecond. */
-const keysPerTurn = 1_000;
+const keysPerSlice = 1_000;
 
 /**
  * The first step is short, because thousands of reads may arrive in one iteration, and each runs
  * that step immediately.
  */
-function paceOf(perTurn: number): Pace {
-  return new Pace(perTurn, perTurn / 10);
+function paceOf(perSlice: number): Pace {
+  return new Pace(perSlice, perSlice / 10);
 }
 
 export type Reader = Pick<Member, 'pause'> & { readonly machine: { readonly store: MvccStore } };
@@ -39,8 +39,8 @@ export type Reader = Pick<Member, 'pause'> & { readonly machine: { readonly stor
 /** Reads a range. A small range is returned without a promise. */
 export function readRange(member: Reader, request: RangeRequest): RangeReply | Promise<RangeReply> {
   const { store } = member.machine;
-  const txn = store.read(paceOf(keysPerTurn));
-  return inTurns(member, txn.range(request), () =>
+  const txn = store.read(paceOf(keysPerSlice));
+  return runInSlices(member, txn.range(request), () =>
     store.pins.pin(request.revision || txn.revision),
   );
 }
@@ -48,7 +48,7 @@ export function readRange(member: Reader, request: RangeRequest): RangeReply | P
 /** Returns the keys after `after` in key order, until `bytesMax` or `limit` is reached. */
 export async function readScan(member: Reader, request: ScanRequest): Promise<ScanReply> {
   const { store } = member.machine;
-  const txn = store.read(paceOf(keysPerTurn));
+  const txn = store.read(paceOf(keysPerSlice));
   const revision = request.revision || txn.revision;
   const kvs: KeyValue[] = [];
   let bytes = 0;
@@ -62,7 +62,7 @@ export async function readScan(member: Reader, request: ScanRequest): Promise<Sc
     return false;
   };
   const steps = txn.visit(request, take, revision, request.after);
-  await inTurns(member, steps, () => store.pins.pin(revision));
+  await runInSlices(member, steps, () => store.pins.pin(revision));
   return { revision, kvs, more };
 }
 
@@ -72,22 +72,22 @@ export async function readTxn(
   request: TxnRequest,
 ): Promise<{ readonly outcome: TxnOutcome; readonly revision: number }> {
   const { store } = member.machine;
-  const txn = store.read(paceOf(keysPerTurn));
+  const txn = store.read(paceOf(keysPerSlice));
   // The transaction may also read earlier revisions.
   const pin = (): (() => void) => store.pins.pin(store.compactRevision);
-  const outcome = await inTurns(member, runTxn(store, txn, request, Infinity), pin);
+  const outcome = await runInSlices(member, runTxn(store, txn, request, Infinity), pin);
   return { outcome, revision: txn.revision };
 }
 
 /** Finds an entry's queue position. Returns synchronously for a short queue. */
-export function readStanding(member: Reader, place: Place): Standing | Promise<Standing> {
+export function readQueuePosition(member: Reader, place: Place): QueuePosition | Promise<QueuePosition> {
   const { store } = member.machine;
-  const txn = store.read(paceOf(keysPerTurn));
-  return inTurns(member, standingSteps(txn, place), () => store.pins.pin(txn.revision));
+  const txn = store.read(paceOf(keysPerSlice));
+  return runInSlices(member, positionSteps(txn, place), () => store.pins.pin(txn.revision));
 }
 
-function* standingSteps(txn: StoreTxn, place: Place): Steps<Standing> {
-  const finder = new StandingFinder(place);
+function* positionSteps(txn: StoreTxn, place: Place): Steps<QueuePosition> {
+  const finder = new PositionFinder(place);
   const take = (kv: KeyValue): boolean => {
     finder.take(kv);
     return false;
@@ -98,40 +98,40 @@ function* standingSteps(txn: StoreTxn, place: Place): Steps<Standing> {
   return finder.standing;
 }
 
-type PastReader = Reader & { readonly machine: Past };
+type HistoryReader = Reader & { readonly machine: HistorySource };
 
 /** Reading an archived version is slower than reading a key from the store. */
-const versionsPerTurn = 250;
+const versionsPerSlice = 250;
 
 export async function readHistory(
-  member: PastReader,
+  member: HistoryReader,
   request: ChangesRequest,
 ): Promise<ChangesReply> {
-  return inTurns(member, readChanges(member.machine, request, paceOf(versionsPerTurn)));
+  return runInSlices(member, readChanges(member.machine, request, paceOf(versionsPerSlice)));
 }
 
-export async function readPast(member: PastReader, request: RecallRequest): Promise<RecallReply> {
-  return inTurns(member, recall(member.machine, request, paceOf(versionsPerTurn)));
+export async function readPast(member: HistoryReader, request: RecallRequest): Promise<RecallReply> {
+  return runInSlices(member, readAsOf(member.machine, request, paceOf(versionsPerSlice)));
 }
 
 /** Returns the ids of all leases. */
 export function readLeaseIds(
   member: Pick<Member, 'pause' | 'machine'>,
 ): readonly LeaseId[] | Promise<readonly LeaseId[]> {
-  return inTurns(member, member.machine.leases.ids());
+  return runInSlices(member, member.machine.leases.ids());
 }
 
 /** @param pin keeps the revisions in memory that the steps read. */
-function inTurns<Result>(
+function runInSlices<Result>(
   member: Reader,
   steps: Steps<Result>,
   pin: () => () => void = () => () => {},
 ): Result | Promise<Result> {
   const first = steps.next();
-  return first.done ? first.value : remaining(member, steps, pin());
+  return first.done ? first.value : runRemaining(member, steps, pin());
 }
 
-async function remaining<Result>(
+async function runRemaining<Result>(
   member: Reader,
   steps: Steps<Result>,
   release: () => void,

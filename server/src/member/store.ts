@@ -10,13 +10,13 @@ import {
   TableError,
 } from '@lockstep/client/protocol';
 import { erasureSince, writeOriginSince } from '../core/cluster/cluster-version.ts';
-import { type Command, needsRoom } from '../core/commands/command.ts';
+import { type Command, needsSpace } from '../core/commands/command.ts';
 import type { Refusal, Reply } from '../core/commands/reply.ts';
 import { isReadOnly } from '../core/model.ts';
 import { type RequestRefusal, txnKeysReadMax } from '../core/mvcc/txn.ts';
 import { isVoter } from '../core/raft/membership.ts';
 import { noMember } from '../core/raft/types.ts';
-import type { Place, Standing } from '../core/standing.ts';
+import type { Place, QueuePosition } from '../core/standing.ts';
 import type { RequestTotals, StoreReadings } from '../metrics/readings.ts';
 import type {
   AuthView,
@@ -49,7 +49,7 @@ import {
   readPast,
   readRange,
   readScan,
-  readStanding,
+  readQueuePosition,
   readTxn,
 } from './sliced-reads.ts';
 import { Backups } from './snapshots/backups.ts';
@@ -83,7 +83,7 @@ export class MemberStore implements Store {
   /** By name, so that a stack trace shows the method. */
   readonly #methods: StoreHandlers = {
     'kv.range': async (request, options) => {
-      await this.#readable(options);
+      await this.#whenReadable(options);
       this.#checkRevision(request.revision);
       const stamp = this.stamp();
       this.#member.machine.counts.ranges++;
@@ -92,7 +92,7 @@ export class MemberStore implements Store {
       return { kvs, more, count, stamp };
     },
     'kv.scan': async (request, options) => {
-      await this.#readable(options);
+      await this.#whenReadable(options);
       this.#checkRevision(request.revision);
       const stamp = this.stamp();
       this.#member.machine.counts.ranges++;
@@ -100,12 +100,12 @@ export class MemberStore implements Store {
       return { revision, kvs, more, stamp };
     },
     'kv.history': async (request) => {
-      await this.#readable();
+      await this.#whenReadable();
       const stamp = this.stamp();
       return { stamp, ...(await readHistory(this.#member, request)) };
     },
     'kv.recall': async (request) => {
-      await this.#readable();
+      await this.#whenReadable();
       const stamp = this.stamp();
       if (request.revision > stamp.revision) throw this.#refusal('future_revision');
       if (request.time > 0 && this.#member.machine.clusterVersion < writeOriginSince) {
@@ -155,7 +155,7 @@ export class MemberStore implements Store {
         });
       }),
     'lease.timeToLive': async ({ id, keys }) => {
-      await this.#readable();
+      await this.#whenReadable();
       const { leases } = this.#member.machine;
       const record = leases.get(id);
       const stamp = this.stamp();
@@ -164,7 +164,7 @@ export class MemberStore implements Store {
       return { ttl, grantedTtl: record.ttl, keys: keys ? leases.keys(id) : [], stamp };
     },
     'lease.list': async () => {
-      await this.#readable();
+      await this.#whenReadable();
       const stamp = this.stamp();
       return { ids: await readLeaseIds(this.#member), stamp };
     },
@@ -177,13 +177,13 @@ export class MemberStore implements Store {
       return { members, stamp: this.stamp() };
     },
     'cluster.memberAdd': async ({ peerAddress, learner }) =>
-      withAdded(await this.#changeMembers({ action: 'add', peerAddress, learner })),
+      withAddedMember(await this.#changeMembers({ action: 'add', peerAddress, learner })),
     'cluster.memberRemove': ({ memberId }) => this.#changeMembers({ action: 'remove', memberId }),
     'cluster.memberUpdate': ({ memberId, peerAddress }) =>
       this.#changeMembers({ action: 'update', memberId, peerAddress }),
     'cluster.memberPromote': ({ memberId }) => this.#changeMembers({ action: 'promote', memberId }),
     'cluster.memberReplace': async ({ memberId, peerAddress }) =>
-      withAdded(await this.#changeMembers({ action: 'replace', memberId, peerAddress })),
+      withAddedMember(await this.#changeMembers({ action: 'replace', memberId, peerAddress })),
     'maintenance.moveLeader': async ({ targetId }) => {
       const { raft, machine } = this.#member;
       if (!isVoter(raft.membership, targetId) || machine.members.get(targetId) === undefined) {
@@ -207,7 +207,7 @@ export class MemberStore implements Store {
     },
     'maintenance.hash': async () => {
       await this.#linearizable();
-      await this.#whole();
+      await this.#whenConsistent();
       return new Promise((resolve, reject) => {
         this.#member.background.hash(this.#member.appliedIndex, (taken) => {
           if (taken === undefined) reject(new TableError('server_stopped'));
@@ -233,7 +233,7 @@ export class MemberStore implements Store {
     },
     'maintenance.confirmSnapshot': async () => ({ stamp: this.stamp() }),
     'maintenance.erase': async (range, options) => {
-      await this.#readable();
+      await this.#whenReadable();
       if (this.#member.machine.clusterVersion < erasureSince)
         throw new TableError('cluster_too_old');
       // Only the archive can erase individual keys, so all history is moved there first.
@@ -249,7 +249,7 @@ export class MemberStore implements Store {
     },
     ...storedUserMethods({
       read: async () => {
-        await this.#readable();
+        await this.#whenReadable();
         return { auth: this.auth(), stamp: this.stamp() };
       },
       change: (change, options) => this.#change('done', { type: 'auth', change }, options),
@@ -269,7 +269,7 @@ export class MemberStore implements Store {
   }
 
   async #readTxn(request: TxnRequest, options: RunOptions): Promise<Stamped<TxnReply>> {
-    await this.#readable(options);
+    await this.#whenReadable(options);
     const { term } = this.stamp();
     const { outcome, revision } = await readTxn(this.#member, request);
     if ('refused' in outcome) throw this.#refusal(outcome.refused);
@@ -277,18 +277,18 @@ export class MemberStore implements Store {
     return { stamp: { revision, term }, ...outcome.reply };
   }
 
-  async standing(place: Place): Promise<Stamped<Standing>> {
+  async standing(place: Place): Promise<Stamped<QueuePosition>> {
     if (this.#member.isCorrupt) throw new TableError('corrupt');
     const stamp = this.stamp();
-    const found = readStanding(this.#member, place);
+    const found = readQueuePosition(this.#member, place);
     const { exists, ahead, isOnly } = found instanceof Promise ? await found : found;
     return { exists, ahead, isOnly, stamp };
   }
 
   mayUseLease(user: string, id: LeaseId): boolean {
     const { leases } = this.#member.machine;
-    const rights = this.auth().rights(user);
-    return rights.mayWriteAll((start) => leases.keyFrom(id, start));
+    const permissions = this.auth().rights(user);
+    return permissions.mayWriteAll((start) => leases.keyFrom(id, start));
   }
 
   auth(): AuthView {
@@ -302,8 +302,8 @@ export class MemberStore implements Store {
   }
 
   async snapshot(options: ReadOptions, format?: 'etcd'): Promise<SnapshotStream> {
-    await this.#readable(options);
-    await this.#whole();
+    await this.#whenReadable(options);
+    await this.#whenConsistent();
     return this.#backups.begin(this.stamp(), format);
   }
 
@@ -315,10 +315,10 @@ export class MemberStore implements Store {
   ): Promise<Stamped<TypedReply<Type>>> {
     const { background, quota, machine, isCorrupt } = this.#member;
     if (isCorrupt) return Promise.reject(new TableError('corrupt'));
-    if (quota.refuses(needsRoom(command), machine.stateBytes)) {
+    if (quota.refuses(needsSpace(command), machine.stateBytes)) {
       return Promise.reject(new TableError('no_space'));
     }
-    return background.admit(needsRoom(command), () => this.#propose(type, command, options));
+    return background.admit(needsSpace(command), () => this.#propose(type, command, options));
   }
 
   #propose<Type extends Reply['type']>(
@@ -354,7 +354,7 @@ export class MemberStore implements Store {
   }
 
   /** Resolves when the state of this member can be read with the given options. */
-  async #readable({ serializable = false, minRevision = 0 }: RunOptions = {}): Promise<void> {
+  async #whenReadable({ serializable = false, minRevision = 0 }: RunOptions = {}): Promise<void> {
     if (serializable) {
       this.#requireData();
       this.#member.blockingWrites.read();
@@ -368,7 +368,7 @@ export class MemberStore implements Store {
   }
 
   /** Resolves when no command is partially applied. */
-  #whole(): Promise<void> {
+  #whenConsistent(): Promise<void> {
     return promiseOf((done) => this.#member.applying.whenWhole(done));
   }
 
@@ -457,7 +457,7 @@ export class MemberStore implements Store {
 const sequenceReused =
   'this sequence number was already used for a different type of request; use a new one';
 
-function withAdded(changed: Stamped<MemberChanged & { memberId: MemberId }>): Stamped<MemberAdded> {
+function withAddedMember(changed: Stamped<MemberChanged & { memberId: MemberId }>): Stamped<MemberAdded> {
   const { memberId, members, stamp } = changed;
   const member = members.find((one) => one.memberId === memberId);
   // The new member may already have been removed again.

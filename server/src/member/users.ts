@@ -34,19 +34,19 @@ export function storedUserMethods({ read, change }: UserRecords): StoreHandlers<
     'auth.disable': (_request, options) => change({ action: 'authDisable' }, options),
     'auth.userAdd': async ({ name, password }, options) => {
       const noPassword = password === undefined;
-      const passwordHash = noPassword ? '' : hashIn(password);
+      const passwordHash = noPassword ? '' : passwordHashOf(password);
       return change({ action: 'userAdd', name, passwordHash, noPassword }, options);
     },
     'auth.userDelete': ({ name }, options) =>
-      change({ action: 'userDelete', name: shortened(name) }, options),
+      change({ action: 'userDelete', name: truncateName(name) }, options),
     'auth.userChangePassword': async ({ name, password }, options) => {
-      const passwordHash = hashIn(password);
-      return change({ action: 'userChangePassword', name: shortened(name), passwordHash }, options);
+      const passwordHash = passwordHashOf(password);
+      return change({ action: 'userChangePassword', name: truncateName(name), passwordHash }, options);
     },
     'auth.userGrantRole': ({ name, role }, options) =>
-      change({ action: 'userGrantRole', name: shortened(name), role: shortened(role) }, options),
+      change({ action: 'userGrantRole', name: truncateName(name), role: truncateName(role) }, options),
     'auth.userRevokeRole': ({ name, role }, options) =>
-      change({ action: 'userRevokeRole', name: shortened(name), role: shortened(role) }, options),
+      change({ action: 'userRevokeRole', name: truncateName(name), role: truncateName(role) }, options),
     'auth.userGet': async ({ name }) => {
       const { auth, stamp } = await read();
       const user = auth.user(name);
@@ -59,16 +59,16 @@ export function storedUserMethods({ read, change }: UserRecords): StoreHandlers<
     },
     'auth.roleAdd': ({ role }, options) => change({ action: 'roleAdd', role }, options),
     'auth.roleDelete': ({ role }, options) =>
-      change({ action: 'roleDelete', role: shortened(role) }, options),
+      change({ action: 'roleDelete', role: truncateName(role) }, options),
     'auth.roleGrantPermission': ({ role, permission }, options) =>
-      change({ action: 'roleGrantPermission', role: shortened(role), permission }, options),
+      change({ action: 'roleGrantPermission', role: truncateName(role), permission }, options),
     'auth.roleRevokePermission': ({ role, range }, options) =>
-      change({ action: 'roleRevokePermission', role: shortened(role), range }, options),
+      change({ action: 'roleRevokePermission', role: truncateName(role), range }, options),
     'auth.roleGet': async ({ role }) => {
       const { auth, stamp } = await read();
       const permissions = auth.role(role)?.permissions;
       if (permissions === undefined) throw new TableError('role_not_found');
-      return { permissions: role === 'root' ? [everything] : permissions, stamp };
+      return { permissions: role === 'root' ? [rootPermission] : permissions, stamp };
     },
     'auth.roleList': async () => {
       const { auth, stamp } = await read();
@@ -78,9 +78,9 @@ export function storedUserMethods({ read, change }: UserRecords): StoreHandlers<
 }
 
 /** The permission that etcd reports for the role root (etcd API, RoleGet). */
-const everything: AuthPermission = { kind: 'readwrite', key: emptyBytes, rangeEnd: fromKeyEnd };
+const rootPermission: AuthPermission = { kind: 'readwrite', key: emptyBytes, rangeEnd: fromKeyEnd };
 
-function hashIn(password: NewPassword): string {
+function passwordHashOf(password: NewPassword): string {
   assert('passwordHash' in password, 'the service hashes passwords');
   return password.passwordHash;
 }
@@ -89,6 +89,6 @@ function hashIn(password: NewPassword): string {
  * Shortens a name that is too long to one character above the limit. The change still fails as for any
  * unknown name, but the request fits into the log.
  */
-function shortened(name: string): string {
+function truncateName(name: string): string {
   return name.slice(0, limits.authNameLengthMax + 1);
 }

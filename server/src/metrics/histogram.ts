@@ -48,6 +48,6 @@ export function quantileOf(
 }
 
 /** Returns `count` bucket limits: `start`, and then twice the previous limit. */
-export function doubling(start: number, count: number): readonly number[] {
+export function exponentialBuckets(start: number, count: number): readonly number[] {
   return Array.from({ length: count }, (_, at) => start * 2 ** at);
 }

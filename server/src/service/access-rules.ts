@@ -24,7 +24,7 @@ import {
   checkPeerAddress,
   checkRange,
   checkTxn,
-  checkWholePut,
+  checkStandalonePut,
   type RequestLimits,
 } from './checks.ts';
 import {
@@ -46,17 +46,17 @@ import {
 export type Kind = 'read' | 'change' | 'confirmed' | 'once';
 
 /** Limit of attempts when permissions change repeatedly while a request is in progress. */
-export const triesMax = 8;
+export const attemptsMax = 8;
 
 /** A gateway does not know the users of its cluster. */
-type KnownRights = Pick<Store, 'mayUseLease'> & Partial<Pick<Store, 'auth'>>;
+type KnownPermissions = Pick<Store, 'mayUseLease'> & Partial<Pick<Store, 'auth'>>;
 
-export interface Rule<Name extends StoreMethod> {
+export interface AccessRule<Name extends StoreMethod> {
   readonly kind: Kind | ((request: RequestOf<Name>) => Kind);
   /** Validates the request before the caller is authorised. @throws TableError */
   readonly check?: (request: RequestOf<Name>, allowed: RequestLimits) => void;
   /** @throws TableError if the caller lacks a permission that the request needs. */
-  readonly authorise: (caller: Caller, request: RequestOf<Name>, store: KnownRights) => void;
+  readonly authorise: (caller: Caller, request: RequestOf<Name>, store: KnownPermissions) => void;
   /**
    * Checks and completes the request of an authorised caller. A gateway leaves that to its cluster.
    * @throws TableError (or rejects) if the request is refused.
@@ -74,12 +74,12 @@ export interface Rule<Name extends StoreMethod> {
 }
 
 /** Who may run each store method, and what is validated first. */
-export const rules: { readonly [Name in StoreMethod]: Rule<Name> } = {
+export const rules: { readonly [Name in StoreMethod]: AccessRule<Name> } = {
   'kv.range': { kind: 'read', check: checkKey, authorise: authoriseRead },
   'kv.scan': { kind: 'read', check: checkKey, authorise: authoriseRead },
   'kv.history': { kind: 'read', check: checkKey, authorise: authoriseRead },
   'kv.recall': { kind: 'read', check: checkKey, authorise: authoriseRead },
-  'kv.put': { kind: 'change', check: checkWholePut, authorise: authoriseLeasedPut },
+  'kv.put': { kind: 'change', check: checkStandalonePut, authorise: authoriseLeasedPut },
   'kv.deleteRange': { kind: 'change', check: checkKey, authorise: authoriseDelete },
   'kv.txn': {
     // A transaction without writes is not proposed.
@@ -168,7 +168,7 @@ function authoriseUserRead(caller: Caller, { name }: UserRequest): void {
 }
 
 /** Each user may read the permissions of its own roles. */
-function authoriseRoleRead(caller: Caller, { role }: RoleRequest, store: KnownRights): void {
+function authoriseRoleRead(caller: Caller, { role }: RoleRequest, store: KnownPermissions): void {
   const { authInfo } = caller;
   const roles = authInfo === undefined ? [] : (store.auth?.().user(authInfo.user)?.roles ?? []);
   if (!roles.includes(role)) requireAdministrator(caller);

@@ -11,19 +11,19 @@ import type {
   Store,
   StoreMethod,
 } from '../store.ts';
-import { type Rule, rules, triesMax } from './access-rules.ts';
+import { type AccessRule, rules, attemptsMax } from './access-rules.ts';
 import type { UserSecrets } from './auth/authenticator.ts';
 import { type Caller, requireAdministrator } from './caller.ts';
-import type { Access } from './caller-permissions.ts';
+import type { AccessControl } from './caller-permissions.ts';
 import type { RequestLimits } from './checks.ts';
-import { type CheckedWrites, needsCheck } from './schemas/checked-writes.ts';
+import { type ValidatedWrites, needsCheck } from './schemas/checked-writes.ts';
 import type { CallerStore } from './service.ts';
 
 export interface AuthorisedStoreSetup {
   readonly store: Store;
-  readonly access: Access;
+  readonly access: AccessControl;
   readonly secrets: UserSecrets;
-  readonly checkedWrites: CheckedWrites;
+  readonly checkedWrites: ValidatedWrites;
   readonly limits: RequestLimits;
 }
 
@@ -49,7 +49,7 @@ export class AuthorisedStore implements CallerStore {
     options: RunOptions = {},
   ): Promise<Stamped<ReplyOf<Name>>> {
     const { access, secrets } = this.#setup;
-    const rule: Rule<Name> = rules[name];
+    const rule: AccessRule<Name> = rules[name];
     let caller = this.#caller;
     let prepared = request;
     if (rule.kind === 'confirmed') await this.#confirmAdministrator();
@@ -59,7 +59,7 @@ export class AuthorisedStore implements CallerStore {
       rule.authorise(caller, request, this.#store);
       prepared = await rule.prepare(request, secrets);
     }
-    for (let triesLeft = triesMax; ; triesLeft--) {
+    for (let triesLeft = attemptsMax; ; triesLeft--) {
       const view = this.#store.auth();
       rule.authorise(caller, prepared, this.#store);
       try {

@@ -1,9 +1,9 @@
 import { TableError } from '@lockstep/client/protocol';
-import type { AuthRights, AuthView, Store } from '../store.ts';
+import type { AuthPermissions, AuthView, Store } from '../store.ts';
 import type { Caller, Permission } from './caller.ts';
 
 /** Resolves callers' permissions. */
-export class Access {
+export class AccessControl {
   readonly #store: Store;
   readonly #wallMs: () => number;
   /** Refuses all requests while authentication is disabled. */
@@ -25,7 +25,7 @@ export class Access {
     if (!view.enabled && this.needsAuth) {
       throw new TableError('no_leader', 'etcdserver: no leader; authentication is not enabled yet');
     }
-    if (!view.enabled) return caller.authInfo === undefined ? caller : withoutRights(caller);
+    if (!view.enabled) return caller.authInfo === undefined ? caller : withoutPermissions(caller);
     const { identity } = caller;
     if (identity === undefined || identity.user === '') throw new TableError('user_name_empty');
     const { user, revision, expiresAtMs } = identity;
@@ -44,19 +44,19 @@ export class Access {
   }
 }
 
-function withoutRights({ name, identity }: Caller): Caller {
+function withoutPermissions({ name, identity }: Caller): Caller {
   return { name, identity, permits: undefined };
 }
 
 function permissionsOf(view: AuthView, user: string): (permission: Permission) => boolean {
-  const rights: AuthRights = view.rights(user);
+  const permissions: AuthPermissions = view.rights(user);
   return ({ action, range }) => {
-    if (rights.isRoot) return true;
+    if (permissions.isRoot) return true;
     if (action === 'administer') {
       // A certificate may contain a user name that does not exist in the cluster.
       if (view.user(user) === undefined) throw new TableError('user_not_found');
       return false;
     }
-    return range !== undefined && rights.permits(action, range);
+    return range !== undefined && permissions.permits(action, range);
   };
 }

@@ -1,6 +1,6 @@
 import { type ByteString, type LeaseId, TableError } from '@lockstep/client/protocol';
-import { describedPrefix, folderRange } from '../core/schema-keys.ts';
-import { type AuthInfo, type KeyRange, keepsStored, type PutRequest } from '../store.ts';
+import { schemaPrefixOf, folderRange } from '../core/schema-keys.ts';
+import { type AuthInfo, type KeyRange, requiresExistingKey, type PutRequest } from '../store.ts';
 import { keysDenied, leaseDenied, rootDenied } from './denials.ts';
 
 export type Action = 'read' | 'write' | 'administer';
@@ -87,8 +87,8 @@ export function requireAdministrator(caller: Caller): void {
 export function authorisePut(caller: Caller, put: PutRequest): void {
   const range = { key: put.key, rangeEnd: '' as PutRequest['key'] };
   authorise(caller, 'write', range);
-  if (put.prevKv || keepsStored(put)) authorise(caller, 'read', range);
-  const prefix = describedPrefix(put.key);
+  if (put.prevKv || requiresExistingKey(put)) authorise(caller, 'read', range);
+  const prefix = schemaPrefixOf(put.key);
   if (prefix?.endsWith('/') !== true) return;
   if (caller.permits?.({ action: 'read', range: folderRange(prefix) }) !== false) return;
   throw new TableError(

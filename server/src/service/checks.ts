@@ -19,7 +19,7 @@ export interface RequestLimits {
   readonly operationsMax: number;
 }
 
-export const usualLimits: RequestLimits = {
+export const defaultLimits: RequestLimits = {
   bytesMax: limits.requestBytesMax,
   operationsMax: limits.txnOperationsMax,
 };
@@ -70,7 +70,7 @@ function checkPut({ key, value, lease, ignoreValue, ignoreLease }: PutRequest, p
 }
 
 /** Checks a put outside a transaction. @throws TableError including `request_too_large`. */
-export function checkWholePut(put: PutRequest, { bytesMax } = usualLimits): void {
+export function checkStandalonePut(put: PutRequest, { bytesMax } = defaultLimits): void {
   checkPut(put);
   checkSize(put.key.length + put.value.length, bytesMax, 'key and value');
 }
@@ -126,7 +126,7 @@ function checkSize(bytes: number, bytesMax: number, what: string): void {
 }
 
 /** @throws TableError `too_many_operations`, `duplicate_key`, `request_too_large`, and the errors of its operations. */
-export function checkTxn(request: TxnRequest, allowed = usualLimits): void {
+export function checkTxn(request: TxnRequest, allowed = defaultLimits): void {
   if (request.isLarge) return checkLargeTxn(request, allowed);
   const { operationsMax, bytesMax } = allowed;
   checkLevel(request, { operationsMax, left: operationsMax, depth: 0 }, '');
@@ -167,13 +167,13 @@ function checkLargeTxn(request: TxnRequest, allowed: RequestLimits): void {
   }
   success.forEach((operation, at) => {
     checkOperation(operation, budget, `success[${at}]`);
-    if (operation.type === 'put') checkWholePut(operation.request, allowed);
+    if (operation.type === 'put') checkStandalonePut(operation.request, allowed);
   });
   checkKeys(request);
   checkSize(txnBytes(request), Math.max(limits.frameBytesMax, allowed.bytesMax), 'keys and values');
 }
 
-interface Budget {
+interface TxnBudget {
   readonly operationsMax: number;
   /** Operations still allowed. Each nesting level subtracts its longest list, as in etcd. */
   readonly left: number;
@@ -182,7 +182,7 @@ interface Budget {
 
 function checkLevel(
   { compares, success, failure }: TxnRequest,
-  budget: Budget,
+  budget: TxnBudget,
   path: string,
 ): void {
   const operations = Math.max(compares.length, success.length, failure.length);
@@ -206,7 +206,7 @@ function checkLevel(
   });
 }
 
-function checkOperation(operation: TxnOperation, budget: Budget, path: string): void {
+function checkOperation(operation: TxnOperation, budget: TxnBudget, path: string): void {
   switch (operation.type) {
     case 'put':
       return checkPut(operation.request, `${path}.put.`);

@@ -14,31 +14,31 @@ import type { KeyRange } from '../store.ts';
 const shownBytesMax = 200;
 
 export function keysDenied(action: string, range: KeyRange): TableError {
-  return denied(`permission to ${action} ${named(range)}`);
+  return permissionDenied(`permission to ${action} ${describeRange(range)}`);
 }
 
 export function leaseDenied(id: LeaseId, action: 'read' | 'write' = 'write'): TableError {
-  return denied(`permission to ${action} all keys attached to lease ${id}`);
+  return permissionDenied(`permission to ${action} all keys attached to lease ${id}`);
 }
 
 export function rootDenied(): TableError {
-  return denied('the root role');
+  return permissionDenied('the root role');
 }
 
-function denied(lacking: string): TableError {
+function permissionDenied(missing: string): TableError {
   const { text } = errorTable.permission_denied;
-  return new TableError('permission_denied', `${text}; the user lacks ${lacking}`);
+  return new TableError('permission_denied', `${text}; the user lacks ${missing}`);
 }
 
-function named({ key, rangeEnd }: KeyRange): string {
-  if (rangeEnd === '') return quoted(key);
+function describeRange({ key, rangeEnd }: KeyRange): string {
+  if (rangeEnd === '') return quoteKey(key);
   if (rangeEnd === fromKeyEnd)
-    return key === fromKeyEnd ? 'all keys' : `all keys from ${quoted(key)} onward`;
-  if (rangeEnd === prefixEnd(key)) return `all keys with the prefix ${quoted(key)}`;
-  return `all keys from ${quoted(key)} to ${quoted(rangeEnd)}`;
+    return key === fromKeyEnd ? 'all keys' : `all keys from ${quoteKey(key)} onward`;
+  if (rangeEnd === prefixEnd(key)) return `all keys with the prefix ${quoteKey(key)}`;
+  return `all keys from ${quoteKey(key)} to ${quoteKey(rangeEnd)}`;
 }
 
-function quoted(key: ByteString): string {
+function quoteKey(key: ByteString): string {
   const shown = goQuoted(arrayFromBytes(key.slice(0, shownBytesMax) as ByteString));
   return key.length > shownBytesMax ? `${shown}...` : shown;
 }

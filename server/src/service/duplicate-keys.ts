@@ -4,7 +4,7 @@
  * end; a put with ignoreValue then crashes its members.
  */
 import { type ByteString, TableError } from '@lockstep/client/protocol';
-import { type KeySpan, spanAt, spanOf, unite } from '../core/key-spans.ts';
+import { type KeySpan, spanAt, spanOf, mergeSpans } from '../core/key-spans.ts';
 import type { TxnOperation, TxnRequest } from '../store.ts';
 
 /** The keys that a branch writes. */
@@ -22,7 +22,7 @@ export function checkKeys(request: TxnRequest): void {
 
 function writesOf(branch: readonly TxnOperation[]): Writes {
   const puts = new Set<ByteString>();
-  let deletes = unite(
+  let deletes = mergeSpans(
     branch.flatMap(({ type, request }) => (type === 'deleteRange' ? [spanOf(request)] : [])),
   );
   const add = (key: ByteString): void => {
@@ -38,7 +38,7 @@ function writesOf(branch: readonly TxnOperation[]): Writes {
     // Only one of the two branches runs, so that both may put the same key.
     for (const key of otherwise.puts) if (!then.puts.has(key)) add(key);
     if (then.deletes.length + otherwise.deletes.length > 0) {
-      deletes = unite([...deletes, ...then.deletes, ...otherwise.deletes]);
+      deletes = mergeSpans([...deletes, ...then.deletes, ...otherwise.deletes]);
     }
   }
   for (const operation of branch) if (operation.type === 'put') add(operation.request.key);

@@ -1,16 +1,16 @@
 import { emptyBytes, TableError } from '@lockstep/client/protocol';
-import type { Place, Standing } from '../core/standing.ts';
+import type { Place, QueuePosition } from '../core/standing.ts';
 import type { Credentials } from '../ports.ts';
 import type { Stamped, Store, WatchSink } from '../store.ts';
 import { Authentication } from './auth/authentication.ts';
 import { AuthorisedStore, type AuthorisedStoreSetup } from './authorised-store.ts';
 import { anyone, authorise, type Caller, withoutExpiry } from './caller.ts';
-import { Access } from './caller-permissions.ts';
-import type { Counted } from './request-counts.ts';
-import { CheckedWrites } from './schemas/checked-writes.ts';
+import { AccessControl } from './caller-permissions.ts';
+import type { CountedMethod } from './request-counts.ts';
+import { ValidatedWrites } from './schemas/checked-writes.ts';
 import type { AsyncSchemaValidator } from './schemas/schema-job.ts';
 import { type CallerStore, Service, type ServiceOptions } from './service.ts';
-import { Watches, WatchRights, type WatchSource } from './watches.ts';
+import { Watches, WatchPermissions, type WatchSource } from './watches.ts';
 
 export interface MemberServiceOptions extends ServiceOptions {
   readonly store: Store;
@@ -22,7 +22,7 @@ export interface MemberServiceOptions extends ServiceOptions {
 }
 
 /** Requests that anonymous callers may make, as in etcd: login and monitoring. */
-const openMethods: ReadonlySet<Counted> = new Set<Counted>([
+const anonymousMethods: ReadonlySet<CountedMethod> = new Set<CountedMethod>([
   'auth.status',
   'auth.login',
   'maintenance.status',
@@ -32,7 +32,7 @@ const openMethods: ReadonlySet<Counted> = new Set<Counted>([
 export class MemberService extends Service {
   readonly authentication: Authentication;
   readonly #store: Store;
-  readonly #access: Access;
+  readonly #access: AccessControl;
   readonly #setup: AuthorisedStoreSetup;
 
   constructor(options: MemberServiceOptions) {
@@ -40,18 +40,18 @@ export class MemberService extends Service {
     super(store, options);
     this.authentication = new Authentication({ store, credentials, wallMs: this.wallMs });
     this.#store = store;
-    this.#access = new Access(store, this.wallMs, options.needsAuth);
+    this.#access = new AccessControl(store, this.wallMs, options.needsAuth);
     this.#setup = {
       store,
       limits: this.limits,
       access: this.#access,
       secrets: this.authentication,
-      checkedWrites: new CheckedWrites(store, () => this.requests.now(), options.schemaJudge),
+      checkedWrites: new ValidatedWrites(store, () => this.requests.now(), options.schemaJudge),
     };
   }
 
-  storeFor(method: Counted, caller: Caller): CallerStore {
-    const authenticated = openMethods.has(method) ? caller : this.#access.withCurrentRights(caller);
+  storeFor(method: CountedMethod, caller: Caller): CallerStore {
+    const authenticated = anonymousMethods.has(method) ? caller : this.#access.withCurrentRights(caller);
     return new AuthorisedStore(this.#setup, authenticated);
   }
 
@@ -59,7 +59,7 @@ export class MemberService extends Service {
     return withoutExpiry(this.#access.withCurrentRights(caller));
   }
 
-  standing(place: Place, caller: Caller, linearizable: boolean): Promise<Stamped<Standing>> {
+  standing(place: Place, caller: Caller, linearizable: boolean): Promise<Stamped<QueuePosition>> {
     const current = this.#access.withCurrentRights(caller);
     authorise(current, 'read', { key: place.key, rangeEnd: emptyBytes });
     for (const queue of place.queues) authorise(current, 'read', queue);
@@ -73,7 +73,7 @@ export class MemberService extends Service {
       const stream = store.openWatchStream(own);
       return { stream, create: (watchId, request) => stream.create(watchId, request) };
     };
-    const rights = new WatchRights(store, this.#access);
+    const rights = new WatchPermissions(store, this.#access);
     return new Watches({ store, open, rights, ends: this.watchEnds }, sink);
   }
 

@@ -1,12 +1,12 @@
 import { type MethodName, TableError } from '@lockstep/client/protocol';
-import { doubling, Histogram } from '../metrics/histogram.ts';
+import { exponentialBuckets, Histogram } from '../metrics/histogram.ts';
 import type { RequestReading, RequestTotals } from '../metrics/readings.ts';
 
 /** Bucket limits in seconds: 0.25 ms to 8 s. */
-export const durationBounds = doubling(0.00025, 16);
+export const durationBounds = exponentialBuckets(0.00025, 16);
 
 /** The methods of the WebSocket protocol, and the snapshot download. */
-export type Counted = MethodName | 'maintenance.snapshot';
+export type CountedMethod = MethodName | 'maintenance.snapshot';
 
 class MethodCounts implements RequestReading {
   readonly method: string;
@@ -29,7 +29,7 @@ class MethodCounts implements RequestReading {
  */
 export class RequestCounts {
   readonly #monotonicMs: () => number;
-  readonly #methods = new Map<Counted, MethodCounts>();
+  readonly #methods = new Map<CountedMethod, MethodCounts>();
 
   constructor(monotonicMs: () => number) {
     this.#monotonicMs = monotonicMs;
@@ -40,16 +40,16 @@ export class RequestCounts {
     return this.#monotonicMs();
   }
 
-  succeeded(method: Counted, sinceMs: number): void {
-    this.#note(method, 'ok', sinceMs);
+  succeeded(method: CountedMethod, sinceMs: number): void {
+    this.#record(method, 'ok', sinceMs);
   }
 
-  failed(method: Counted, sinceMs: number, error: unknown): void {
-    this.#note(method, error instanceof TableError ? error.code : 'internal', sinceMs);
+  failed(method: CountedMethod, sinceMs: number, error: unknown): void {
+    this.#record(method, error instanceof TableError ? error.code : 'internal', sinceMs);
   }
 
   /** Runs a request, counts its outcome, and returns the result unchanged. */
-  run<Outcome>(method: Counted, work: () => Outcome): Outcome {
+  run<Outcome>(method: CountedMethod, work: () => Outcome): Outcome {
     const sinceMs = this.now();
     try {
       const outcome = work();
@@ -67,7 +67,7 @@ export class RequestCounts {
     }
   }
 
-  #note(method: Counted, outcome: string, sinceMs: number): void {
+  #record(method: CountedMethod, outcome: string, sinceMs: number): void {
     let counts = this.#methods.get(method);
     if (counts === undefined) {
       counts = new MethodCounts(method);

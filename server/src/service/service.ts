@@ -7,7 +7,7 @@ import {
   TableError,
   type UnaryMethodName,
 } from '@lockstep/client/protocol';
-import type { Place, Standing } from '../core/standing.ts';
+import type { Place, QueuePosition } from '../core/standing.ts';
 import type { ServiceReadings, StoreReadings } from '../metrics/readings.ts';
 import type {
   BackupOptions,
@@ -24,8 +24,8 @@ import type {
 } from '../store.ts';
 import type { Authenticator } from './auth/authenticator.ts';
 import type { Caller } from './caller.ts';
-import { frameBytesFor, type RequestLimits, usualLimits } from './checks.ts';
-import { type Counted, RequestCounts } from './request-counts.ts';
+import { frameBytesFor, type RequestLimits, defaultLimits } from './checks.ts';
+import { type CountedMethod, RequestCounts } from './request-counts.ts';
 import { RequestHistory } from './request-history.ts';
 import type { Watches } from './watches.ts';
 
@@ -58,7 +58,7 @@ export type StoreReports = Pick<
 export type CallerStore = Pick<Store, 'run' | 'snapshot'>;
 
 /** Reserves buffer space for a response to a client. */
-export interface AnswerRoom {
+export interface ResponseBudget {
   /**
    * Returns a promise if the client has to read earlier responses first.
    * @throws TableError `too_many_requests`, unless `isWrite`: the keys are already changed.
@@ -75,7 +75,7 @@ export type Forward = <Name extends UnaryMethodName>(
   name: Name,
   params: ParamsOf<Name>,
   caller: Caller,
-  room: AnswerRoom,
+  budget: ResponseBudget,
 ) => Promise<ResultOf<Name>> | undefined;
 
 /** Runs and counts the requests of all APIs. The services of a member and of a gateway differ in who checks rights. */
@@ -102,7 +102,7 @@ export abstract class Service {
   constructor(store: StoreReports, options: ServiceOptions) {
     this.version = options.version;
     this.wallMs = options.wallMs ?? Date.now;
-    this.limits = options.limits ?? usualLimits;
+    this.limits = options.limits ?? defaultLimits;
     this.frameBytesMax = frameBytesFor(this.limits);
     this.#store = store;
     this.requests = new RequestCounts(options.monotonicMs ?? (() => performance.now()));
@@ -134,7 +134,7 @@ export abstract class Service {
    * Returns the store as the caller may use it for a method.
    * @throws TableError if the caller is not authenticated.
    */
-  abstract storeFor(method: Counted, caller: Caller): CallerStore;
+  abstract storeFor(method: CountedMethod, caller: Caller): CallerStore;
 
   /** Returns the store's limits for a put or a transaction. */
   async storeLimits(_caller: Caller): Promise<RequestLimits> {
@@ -154,7 +154,7 @@ export abstract class Service {
   }
 
   /** Runs a watch request, and counts its outcome and duration. */
-  count<Outcome>(method: Counted, work: () => Outcome): Outcome {
+  count<Outcome>(method: CountedMethod, work: () => Outcome): Outcome {
     return this.requests.run(method, work);
   }
 
@@ -170,7 +170,7 @@ export abstract class Service {
     place: Place,
     caller: Caller,
     linearizable: boolean,
-  ): Promise<Stamped<Standing>>;
+  ): Promise<Stamped<QueuePosition>>;
 
   /**
    * Returns the caller for a long call that consists of several requests: its token does not expire in the

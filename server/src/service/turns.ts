@@ -1,24 +1,24 @@
 import { type ByteString, emptyBytes } from '@lockstep/client/protocol';
 import { watchMessage } from '../core/messages/requests.ts';
 import { isTombstone } from '../core/model.ts';
-import type { Place, Standing } from '../core/standing.ts';
+import type { Place, QueuePosition } from '../core/standing.ts';
 import type { Stamped, WatchBatch, WatchSink } from '../store.ts';
 import type { Caller } from './caller.ts';
 import type { Service } from './service.ts';
 import type { Watches } from './watches.ts';
 
 /** @param revision at which the entry had its turn; undefined if the caller has to ask again. */
-export type Woken = (revision: number | undefined) => void;
+export type WakeCallback = (revision: number | undefined) => void;
 
-export interface Question {
+export interface TurnRequest {
   readonly place: Place;
   readonly caller: Caller;
   /** True if the entry may have been created at another member. */
   readonly linearizable: boolean;
-  readonly woken: Woken;
+  readonly woken: WakeCallback;
 }
 
-interface Wait extends Pick<Question, 'place' | 'caller' | 'woken'> {
+interface Waiter extends Pick<TurnRequest, 'place' | 'caller' | 'woken'> {
   readonly isOnly: boolean;
 }
 
@@ -33,7 +33,7 @@ export class WaitingEntries {
   readonly #service: Service;
   readonly #staysWithoutLeader: boolean;
   /** By watch id. */
-  readonly #waits = new Map<number, Wait>();
+  readonly #waiters = new Map<number, Waiter>();
   #watches: Watches | undefined;
   #lastId = 0;
   #isClosed = false;
@@ -48,26 +48,26 @@ export class WaitingEntries {
    * {@link close} is called first.
    * @throws TableError (rejects) any read or watch error.
    */
-  async ask({ place, caller, linearizable, woken }: Question): Promise<Stamped<Standing>> {
+  async ask({ place, caller, linearizable, woken }: TurnRequest): Promise<Stamped<QueuePosition>> {
     const standing = await this.#service.standing(place, caller, linearizable);
     const { ahead, isOnly, stamp } = standing;
     if (ahead === undefined || this.#isClosed) return standing;
     const ranges = [ahead, place.key].map((key: ByteString) => ({ key, rangeEnd: emptyBytes }));
     const request = watchMessage.of({ startRevision: stamp.revision + 1 }, { ranges });
     const watches = this.#openWatches();
-    const lasting = this.#service.lastingCaller(caller);
-    const prepared = watches.prepare(request, lasting);
+    const longLived = this.#service.lastingCaller(caller);
+    const prepared = watches.prepare(request, longLived);
     if (prepared !== undefined) await prepared;
     if (this.#isClosed) return standing;
     const id = ++this.#lastId;
-    const wait = { place, caller: lasting, woken, isOnly };
-    watches.create(id, request, lasting, () => this.#waits.set(id, wait));
+    const wait = { place, caller: longLived, woken, isOnly };
+    watches.create(id, request, longLived, () => this.#waiters.set(id, wait));
     return standing;
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#waits.clear();
+    this.#waiters.clear();
     this.#watches?.close();
   }
 
@@ -85,7 +85,7 @@ export class WaitingEntries {
   }
 
   #changed(id: number, { revision, events, more }: WatchBatch): void {
-    const wait = this.#waits.get(id);
+    const wait = this.#waiters.get(id);
     if (wait === undefined) return;
     const { place, woken } = wait;
     let [isCleared, isGone] = [false, false];
@@ -101,11 +101,11 @@ export class WaitingEntries {
     // A sink must not call the store.
     void resolved.then(() => {
       this.#watches?.cancel(id);
-      if (!hasTurn) void this.#lookAgain(wait);
+      if (!hasTurn) void this.#recheck(wait);
     });
   }
 
-  async #lookAgain({ place, caller, woken }: Wait): Promise<void> {
+  async #recheck({ place, caller, woken }: Waiter): Promise<void> {
     let revision: number | undefined;
     try {
       const { exists, ahead, stamp } = await this.#service.standing(place, caller, false);
@@ -116,9 +116,9 @@ export class WaitingEntries {
     if (!this.#isClosed) woken(revision);
   }
 
-  #take(id: number): Wait | undefined {
-    const wait = this.#waits.get(id);
-    this.#waits.delete(id);
+  #take(id: number): Waiter | undefined {
+    const wait = this.#waiters.get(id);
+    this.#waiters.delete(id);
     return wait;
   }
 }

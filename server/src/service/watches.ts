@@ -10,7 +10,7 @@ import type {
   WatchStream,
 } from '../store.ts';
 import { authorise, type Caller, withoutExpiry } from './caller.ts';
-import type { Access } from './caller-permissions.ts';
+import type { AccessControl } from './caller-permissions.ts';
 import { checkRange } from './checks.ts';
 
 /** Where the watches of one connection get their events. */
@@ -26,7 +26,7 @@ export interface WatchesSetup {
   readonly store: Pick<Store, 'waitForRevision'>;
   readonly open: (sink: WatchSink) => WatchSource;
   /** Undefined if the source checks the rights of callers. */
-  readonly rights: WatchRights | undefined;
+  readonly rights: WatchPermissions | undefined;
   /** Number of watches that were closed by the server, by reason. */
   readonly ends: Map<string, number>;
 }
@@ -41,7 +41,7 @@ export class Watches {
   readonly #sink: WatchSink;
   readonly #ends: Map<string, number>;
   readonly #source: WatchSource;
-  readonly #rights: WatchRights | undefined;
+  readonly #permissions: WatchPermissions | undefined;
   readonly #stopListening: (() => void) | undefined;
   /** The next revision of each watch, from which a client can continue with a new watch. */
   readonly #next = new Map<number, number>();
@@ -68,7 +68,7 @@ export class Watches {
         if (this.#forget(watchId)) this.#sendEnd(watchId, end);
       },
     });
-    this.#rights = rights;
+    this.#permissions = rights;
     this.#stopListening = rights?.onChange(() => this.#endUnauthorised());
   }
 
@@ -83,7 +83,7 @@ export class Watches {
   /** @throws TableError `empty_key`, or an error if the caller may not read the ranges. */
   authorise(caller: Caller, ranges: readonly KeyRange[]): void {
     for (const range of ranges) checkRange(range);
-    this.#rights?.authorise(caller, ranges);
+    this.#permissions?.authorise(caller, ranges);
   }
 
   /**
@@ -104,7 +104,7 @@ export class Watches {
     try {
       const startRevision = this.#source.create(watchId, request, caller);
       this.#next.set(watchId, startRevision);
-      this.#rights?.add(watchId, caller, request.ranges);
+      this.#permissions?.add(watchId, caller, request.ranges);
       started(startRevision);
     } finally {
       this.#isStarting = false;
@@ -196,7 +196,7 @@ export class Watches {
     this.#isClosed = true;
     this.#stopListening?.();
     this.#next.clear();
-    this.#rights?.clear();
+    this.#permissions?.clear();
     this.#source.stream.close();
   }
 
@@ -225,7 +225,7 @@ export class Watches {
   }
 
   #endUnauthorised(): void {
-    for (const watchId of this.#rights?.revoked() ?? none) this.#end(watchId, 'permission_denied');
+    for (const watchId of this.#permissions?.revoked() ?? none) this.#end(watchId, 'permission_denied');
   }
 
   #end(watchId: number, reason: WatchEndReason): void {
@@ -236,7 +236,7 @@ export class Watches {
   }
 
   #forget(watchId: number): boolean {
-    this.#rights?.forget(watchId);
+    this.#permissions?.forget(watchId);
     return this.#next.delete(watchId);
   }
 
@@ -247,14 +247,14 @@ export class Watches {
 }
 
 /** The caller and ranges of each watch, which are authorised again when permissions change. */
-export class WatchRights {
+export class WatchPermissions {
   readonly #store: Store;
-  readonly #access: Access;
+  readonly #access: AccessControl;
   readonly #watches = new Map<number, { caller: Caller; ranges: readonly KeyRange[] }>();
   /** The permissions at the last authorisation of the watches. */
   #view: AuthView;
 
-  constructor(store: Store, access: Access) {
+  constructor(store: Store, access: AccessControl) {
     this.#store = store;
     this.#access = access;
     this.#view = store.auth();

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { promisify } from 'node:util';
-import { giveToOwner, isBeingReplaced } from '../backup/old-files.ts';
+import { restoreOwnership, isBeingReplaced } from '../backup/old-files.ts';
 import type { MemberConfig } from '../config/config.ts';
 import { lockDirectory } from '../io/directory-lock.ts';
 import { directoryFailed, SystemDisk } from '../io/system-disk.ts';
@@ -34,6 +34,6 @@ export async function bootstrapCluster(config: MemberConfig): Promise<void> {
     await close(await promisify(openDirectory)(disk, options).catch(directoryFailed(disk)));
   } finally {
     await lock.release();
-    giveToOwner(config.dataDir);
+    restoreOwnership(config.dataDir);
   }
 }

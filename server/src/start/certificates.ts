@@ -93,7 +93,7 @@ async function openPort(
 const quietMs = 10_000;
 
 /** Returns a function that logs refused handshakes, at most one line every ten seconds. */
-export function refusals(log: Log): (sentence: string) => void {
+export function refusalLogger(log: Log): (sentence: string) => void {
   let loggedAt = Number.NEGATIVE_INFINITY;
   let suppressed = 0;
   return (sentence) => {

@@ -7,13 +7,13 @@ import { refuseUnfinished } from '../backup/old-files.ts';
 import { ConfigError, type GatewayConfig, type MemberConfig } from '../config/config.ts';
 import { SystemCredentials } from '../io/credentials.ts';
 import { SystemDisk } from '../io/system-disk.ts';
-import { timeFlaw } from '../io/tls/certificate-flaws.ts';
+import { validityProblem } from '../io/tls/certificate-flaws.ts';
 import { certificatesIn, readTextOf } from '../io/tls/pem-files.ts';
 import { checkDataDirectory, identityFile, readDataDirectory } from '../storage/data-directory.ts';
-import { readGaveWay, stayDownSentence } from '../storage/gave-way.ts';
+import { readSupersededReason, stayDownSentence } from '../storage/gave-way.ts';
 import { openTls, readUpstreamTls, type TlsPorts } from './certificates.ts';
 import { checkListenAddresses } from './listen-check.ts';
-import { logOver } from './log.ts';
+import { wrapLogger } from './log.ts';
 
 export interface CheckedMember {
   /** True if the data directory contains no member yet. */
@@ -53,11 +53,11 @@ export async function checkGateway(config: GatewayConfig): Promise<readonly stri
 async function checkCertificates(config: TlsPorts): Promise<string[]> {
   const warnings = new Set<string>();
   const warn = (_: object, sentence: string): void => void warnings.add(sentence);
-  const tls = await openTls(config, logOver({ info: () => {}, warn, error: warn }, ''));
+  const tls = await openTls(config, wrapLogger({ info: () => {}, warn, error: warn }, ''));
   tls.close();
   for (const port of ['client', 'peer'] as const) {
-    const flaw = tls[port]?.flaws.find(({ kind }) => kind === 'time');
-    if (flaw !== undefined) throw new Error(`${config[`${port}Tls`]?.certFile} ${flaw.text}`);
+    const certProblem = tls[port]?.flaws.find(({ kind }) => kind === 'time');
+    if (certProblem !== undefined) throw new Error(`${config[`${port}Tls`]?.certFile} ${certProblem.text}`);
     await refuseExpiredAuthorities(config[`${port}Tls`]?.caFile);
   }
   return [...warnings];
@@ -66,7 +66,7 @@ async function checkCertificates(config: TlsPorts): Promise<string[]> {
 /** @throws Error (rejects) if no CA in the file is valid now, because every certificate would be refused. */
 async function refuseExpiredAuthorities(caFile: string | undefined): Promise<void> {
   if (caFile === undefined) return;
-  const flaws = certificatesIn(await readTextOf('CA certificate', caFile), caFile).map(timeFlaw);
+  const flaws = certificatesIn(await readTextOf('CA certificate', caFile), caFile).map(validityProblem);
   if (flaws.includes(undefined)) return;
   throw new Error(
     `${caFile} does not contain a valid CA certificate: the first one ${flaws[0]?.text}`,
@@ -91,7 +91,7 @@ async function checkPeerAuthority({ peerTls }: MemberConfig): Promise<string[]> 
 /** @throws DataDirectoryError if the directory belongs to another member. */
 function isUnused(disk: SystemDisk, { name, join, initialClusterToken }: MemberConfig): boolean {
   refuseUnfinished(disk);
-  refuseGivenWay(disk);
+  refuseSuperseded(disk);
   const found = readDataDirectory(disk);
   if (found?.complete !== true) return true;
   const token = join === undefined ? initialClusterToken : undefined;
@@ -103,8 +103,8 @@ function isUnused(disk: SystemDisk, { name, join, initialClusterToken }: MemberC
  * This check contacts no peers, so it cannot tell whether the member has since been replaced.
  * @throws Error
  */
-function refuseGivenWay(disk: SystemDisk): void {
-  const reason = readGaveWay(disk);
+function refuseSuperseded(disk: SystemDisk): void {
+  const reason = readSupersededReason(disk);
   if (reason === undefined) return;
   throw new Error(
     `this member will not start unless it has been added to a cluster again: ${stayDownSentence(disk, reason)}`,

@@ -8,7 +8,7 @@ import type { ConsoleFile } from '../api/console/page.ts';
 import { embeddedFile } from '../io/embedded-files.ts';
 
 /** Lists all the files that console/build.js generated. */
-const listName = 'console-files.json';
+const manifestName = 'console-files.json';
 const pageName = 'console.html';
 
 const contentTypes: Readonly<Record<string, string>> = {
@@ -29,7 +29,7 @@ const folders = ['../console/', '../../console/', '../dist/console/'];
  * @param label written into the page, so that it shows before a login.
  */
 export async function readConsole(label = ''): Promise<readonly ConsoleFile[] | undefined> {
-  if (embeddedFile(listName) !== undefined) {
+  if (embeddedFile(manifestName) !== undefined) {
     return readAll(async (name) => embeddedFile(name) ?? Buffer.of(), label);
   }
   for (const folder of folders) {
@@ -50,21 +50,21 @@ async function readAll(
   read: (name: string) => Promise<Buffer>,
   label: string,
 ): Promise<readonly ConsoleFile[]> {
-  const names: readonly string[] = JSON.parse(String(await read(listName)));
+  const names: readonly string[] = JSON.parse(String(await read(manifestName)));
   return Promise.all(
     names.map(async (name) => {
       const body = await read(name);
-      return served(name, name === pageName ? labelled(body, label) : body);
+      return toConsoleFile(name, name === pageName ? withLabel(body, label) : body);
     }),
   );
 }
 
-function labelled(page: Buffer, label: string): Buffer {
+function withLabel(page: Buffer, label: string): Buffer {
   const escaped = label.replace(/[&<>"]/g, (one) => `&#${one.charCodeAt(0)};`);
   return Buffer.from(String(page).replace('data-label=""', () => `data-label="${escaped}"`));
 }
 
-function served(name: string, body: Buffer): ConsoleFile {
+function toConsoleFile(name: string, body: Buffer): ConsoleFile {
   const digest = createHash('sha256').update(body).digest('base64url').slice(0, 22);
   let compressed: Uint8Array | undefined;
   const gzipped = (): Uint8Array => {

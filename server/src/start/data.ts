@@ -12,10 +12,10 @@ import {
 import type { ClusterMember } from '../member/membership/cluster-lookup.ts';
 import { discoverMembers } from './discovery.ts';
 import type { Log } from './log.ts';
-import { bootstrapOptions, findPlace } from './member-options.ts';
-import { type AskingHost, probePeers } from './peer-probe.ts';
+import { bootstrapOptions, findMemberIds } from './member-options.ts';
+import { type ProbeHost, probePeers } from './peer-probe.ts';
 
-export interface DataHost extends AskingHost {
+export interface DataHost extends ProbeHost {
   readonly log: Log;
   readonly walFailed: (error: Error) => void;
   /** Empties the data directory. Returns where its files are kept, if it had any. */
@@ -68,12 +68,12 @@ async function admit(
     return { recovered: found ?? (await openAsConfigured(config, host)), peerAddress };
   }
   await close(found);
-  return { recovered: await takePlace(config, host, place), peerAddress };
+  return { recovered: await joinAsNewMember(config, host, place), peerAddress };
 }
 
 async function openAsConfigured(config: MemberConfig, host: DataHost): Promise<Recovered> {
   const place = await new Promise<ClusterMember | undefined>((resolve, reject) => {
-    findPlace(config, host, host.bound(config.peerAdvertise), (error, found) => {
+    findMemberIds(config, host, host.bound(config.peerAdvertise), (error, found) => {
       if (error === undefined) resolve(found);
       else reject(error);
     });
@@ -82,7 +82,7 @@ async function openAsConfigured(config: MemberConfig, host: DataHost): Promise<R
 }
 
 /** Creates the data directory of a new member of a running cluster, and keeps the earlier files. */
-export function takePlace(
+export function joinAsNewMember(
   config: MemberConfig,
   host: DataHost,
   place: ClusterMember,

@@ -10,7 +10,7 @@ import type { Log } from './log.ts';
 /** Node's DNS functions, which tests can replace. */
 export type Resolver = Pick<typeof dns, 'resolveSrv' | 'lookup'>;
 
-type Discovering = MemberConfig & { readonly discoverySrv: string };
+type DiscoveryConfig = MemberConfig & { readonly discoverySrv: string };
 
 /** The system's own DNS timeout is much longer. */
 const answerMsMax = 5_000;
@@ -22,7 +22,7 @@ const retryMs = { minTimeout: 1_000, maxTimeout: 30_000 };
  * @throws Error if the records do not fit this member.
  */
 export async function discoverMembers(
-  config: Discovering,
+  config: DiscoveryConfig,
   log: Pick<Log, 'process'>,
   resolver: Resolver = dns,
 ): Promise<MemberConfig> {
@@ -54,13 +54,13 @@ export async function discoverMembers(
   return { ...config, initialCluster, peerAdvertise: own ?? config.peerAdvertise };
 }
 
-function recordOf({ peerTls, discoverySrv, discoverySrvName }: Discovering): string {
+function recordOf({ peerTls, discoverySrv, discoverySrvName }: DiscoveryConfig): string {
   const service = peerTls === undefined ? '_etcd-server' : '_etcd-server-ssl';
   const suffix = discoverySrvName === undefined ? '' : `-${discoverySrvName}`;
   return `${service}${suffix}._tcp.${discoverySrv}`;
 }
 
-interface Found {
+interface DiscoveryResult {
   readonly addresses: readonly string[];
   /** The address of this member in the records; undefined for a member that joins and has no record. */
   readonly own: string | undefined;
@@ -68,10 +68,10 @@ interface Found {
 }
 
 async function readMembers(
-  config: Discovering,
+  config: DiscoveryConfig,
   record: string,
   resolver: Resolver,
-): Promise<Found> {
+): Promise<DiscoveryResult> {
   const records = await resolver.resolveSrv(record).catch((error: NodeJS.ErrnoException) => {
     if (!isMissing(error)) throw error;
     throw new AbortError(

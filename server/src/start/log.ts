@@ -121,14 +121,14 @@ export function openLog(
   destination?: { write(line: string): void },
 ): Log {
   // Do not create a silent pino logger: pino adds an exit handler to the process, which may belong to another program.
-  if (logLevel === 'silent') return logOver(silence, name);
+  if (logLevel === 'silent') return wrapLogger(silentLogger, name);
   const settings = {
     level: logLevel,
     base: null,
     timestamp: pino.stdTimeFunctions.isoTime,
     formatters: { level: (level: string) => ({ level }) },
   };
-  if (destination !== undefined) return logOver(pino(settings, destination), name);
+  if (destination !== undefined) return wrapLogger(pino(settings, destination), name);
   const reportLost = ({ count, reason }: LostLines): void =>
     log.process('log_lines_lost', `${count} log lines were dropped: ${reason}`, {
       count,
@@ -137,10 +137,10 @@ export function openLog(
   const isTerminal = isatty(1);
   // pino's own destination would retry a failed write forever when the process exits.
   const write = (line: string): void => {
-    const text = isTerminal ? sentenceOf(line) : line;
+    const text = isTerminal ? formatForTerminal(line) : line;
     if (text !== undefined) standardOutput.write(text, reportLost);
   };
-  const log = logOver(pino(settings, { write }), name);
+  const log = wrapLogger(pino(settings, { write }), name);
   return log;
 }
 
@@ -159,10 +159,10 @@ export function openServeLog(config: Parameters<typeof openLog>[0]): Log {
   };
 }
 
-const silence: Logger = { info: () => {}, warn: () => {}, error: () => {} };
+const silentLogger: Logger = { info: () => {}, warn: () => {}, error: () => {} };
 
 /** Returns a log that passes the events of a member to `logger`. */
-export function logOver(logger: Logger, member: string): Log {
+export function wrapLogger(logger: Logger, member: string): Log {
   const write = (level: keyof Logger, fields: object, sentence: string): void => {
     const chosen = level === 'fatal' && logger.fatal === undefined ? 'error' : level;
     logger[chosen]?.({ member, ...fields }, sentence);
@@ -200,7 +200,7 @@ const labels: Readonly<Record<string, string>> = {
  * Formats a JSON log line as local time and message. Returns undefined for events not worth showing
  * on a terminal.
  */
-export function sentenceOf(line: string): string | undefined {
+export function formatForTerminal(line: string): string | undefined {
   const { level, time, event, msg, before, err }: LogLine = JSON.parse(line);
   if (event === 'cluster_version_raised' && before === 1) return undefined;
   const clock = new Date(time).toTimeString().slice(0, 'hh:mm:ss'.length);

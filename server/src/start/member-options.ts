@@ -8,7 +8,7 @@ import type { MemberOptions } from '../member/options.ts';
 import type { Clock, Disk, PeerNetwork } from '../ports.ts';
 
 /** The options that differ between members with the same configuration, or between starts of a member. */
-export interface Individual {
+export interface InstanceOptions {
   /** host:port at which others connect to the member, with the port that was bound. */
   readonly clientAddress: string;
   readonly peerAddress: string;
@@ -20,7 +20,7 @@ export interface Individual {
 }
 
 const mebibyte = 1024 * 1024;
-const callMs = 5_000;
+const callTimeoutMs = 5_000;
 
 /**
  * Returns the options for opening or creating a data directory.
@@ -73,7 +73,7 @@ const joinTimeoutMs = 20_000;
  * Resolves with undefined for a founding member.
  * @throws DataDirectoryError
  */
-export function findPlace(
+export function findMemberIds(
   config: MemberConfig,
   { disk, ...ports }: { readonly disk: Disk; readonly clock: Clock; readonly network: PeerNetwork },
   peerAddress: string,
@@ -89,7 +89,7 @@ export function findPlace(
 export function memberOptions(
   config: MemberConfig,
   { identity, machine }: Recovered,
-  individual: Individual,
+  individual: InstanceOptions,
   events: MemberEvents,
 ): MemberOptions {
   const tickMs = config.heartbeatMs;
@@ -105,7 +105,7 @@ export function memberOptions(
       .join(),
     ...individual,
     tickMs,
-    callTicks: Math.ceil(callMs / tickMs),
+    callTicks: Math.ceil(callTimeoutMs / tickMs),
     raft: {
       electionTicks: Math.ceil(config.electionMs / tickMs),
       heartbeatTicks: 1,

@@ -2,7 +2,7 @@ import { totalmem } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
 
 /** The rest is for buffers and for the program itself. */
-const heapPart = 0.75;
+const heapShare = 0.75;
 
 /**
  * Returns the memory that this process can use for its heap. By default Node limits the heap to at most half of the memory of
@@ -12,5 +12,5 @@ export function heapBytesMax(): number {
   // 0, or more than any host has, if the container has no limit.
   const containerBytes = process.constrainedMemory() || Number.POSITIVE_INFINITY;
   const { heap_size_limit: limit } = getHeapStatistics();
-  return Math.min(limit, heapPart * Math.min(containerBytes, totalmem()));
+  return Math.min(limit, heapShare * Math.min(containerBytes, totalmem()));
 }

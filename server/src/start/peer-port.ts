@@ -1,6 +1,6 @@
 /** Opens the peer port of a member. */
 import { formatAddress } from '@lockstep/client/internal/base';
-import { checkedAddress, isAboutHost, listenFailure } from '../api/connections/listeners.ts';
+import { checkedAddress, isHostError, listenFailure } from '../api/connections/listeners.ts';
 import { isLoopback, portOf } from '../config/advertised.ts';
 import { type MemberConfig, splitAddress } from '../config/config.ts';
 import { openPeerPortWarning } from '../config/member.ts';
@@ -28,10 +28,10 @@ export async function listenForPeers(
     const flag = '--peer-listen (and --peer-advertise and --initial-cluster to match)';
     // The peer port defaults to the client port's host, in which case the client setting is at
     // fault.
-    const isOfClients = isAboutHost(failure) && checkedAddress(listen).host === host;
-    const address = isOfClients ? listen : peerListen;
+    const isClientHost = isHostError(failure) && checkedAddress(listen).host === host;
+    const address = isClientHost ? listen : peerListen;
     // Without a setting of its own, the peer port follows the client port.
-    const setting = isOfClients || hasPeerSetting === false ? '--listen' : flag;
+    const setting = isClientHost || hasPeerSetting === false ? '--listen' : flag;
     throw new Error(listenFailure(failure, address, setting), { cause: error });
   }
 }
@@ -41,7 +41,7 @@ export async function listenForPeers(
  * reachable until the data directory is open, because only there can a founding member that lost
  * its disk hear from its cluster.
  */
-export async function settlePeerPort(
+export async function restrictPeerPort(
   config: MemberConfig,
   host: { readonly network: TcpPeerNetwork; readonly log: Log },
   opened: { readonly address: string; readonly recovered: Recovered },

@@ -7,19 +7,19 @@ import { isLoopback } from '../config/advertised.ts';
 import { type MemberConfig, splitAddress } from '../config/config.ts';
 import { isUntouched, latestMembers, type Recovered } from '../member/bootstrap.ts';
 import { type ClusterMember, lookUpCluster } from '../member/membership/cluster-lookup.ts';
-import { awaits } from '../member/membership/strangers.ts';
-import { Survey, type SurveyPorts, unknownPast } from '../member/membership/survey.ts';
+import { expectsMemberAt } from '../member/membership/strangers.ts';
+import { Survey, type SurveyPorts, presenceDefaults } from '../member/membership/survey.ts';
 import type { Presence, Stage } from '../member/peers/frame.ts';
 import type { Disk } from '../ports.ts';
-import { readGaveWay, stayDownSentence, writeGaveWay } from '../storage/gave-way.ts';
+import { readSupersededReason, stayDownSentence, markSuperseded } from '../storage/gave-way.ts';
 import { foundingIdOf } from './member-options.ts';
-import { keepsWorking, type Starter, type Verdict, verdictOf } from './split-brain-guard.ts';
+import { isOwnClusterRunning, type StartingMember, type Verdict, decideStart } from './split-brain-guard.ts';
 
 /** Twice the interval at which a member redials a missing peer. */
 const listenTicks = 20;
 const lookupMsMax = 3_000;
 
-export interface AskingHost extends SurveyPorts {
+export interface ProbeHost extends SurveyPorts {
   readonly disk: Disk;
   /** Returns the address with the port that was bound. */
   readonly bound: (address: string) => string;
@@ -35,19 +35,19 @@ export interface AskingHost extends SurveyPorts {
  */
 export async function probePeers(
   config: MemberConfig,
-  host: AskingHost,
+  host: ProbeHost,
   recovered: Recovered | undefined,
 ): Promise<ClusterMember | undefined> {
   const { disk } = host;
   const starter = {
-    ...starterOf(config, host.bound(config.peerAdvertise), recovered),
+    ...startingMemberOf(config, host.bound(config.peerAdvertise), recovered),
     whyNoBootstrap: recovered === undefined ? host.whyNoBootstrap : undefined,
   };
-  const earlier = readGaveWay(disk);
+  const earlier = readSupersededReason(disk);
   const { verdict, others } = await survey(config, host, starter, earlier);
   if (verdict.kind !== 'serve' || starter.self.stage === 'empty') {
-    const inviting = others.filter((other) => awaits(other, starter.self.address));
-    const place = await waitingPlace(
+    const inviting = others.filter((other) => expectsMemberAt(other, starter.self.address));
+    const place = await findPendingMember(
       config,
       host,
       inviting.map(({ address }) => address),
@@ -57,7 +57,7 @@ export async function probePeers(
   }
   if (verdict.kind === 'serve') return undefined;
   if (verdict.kind === 'stop') throw new Error(verdict.sentence);
-  if (earlier === undefined) await promisify(writeGaveWay)(disk, verdict.sentence);
+  if (earlier === undefined) await promisify(markSuperseded)(disk, verdict.sentence);
   throw new Error(stayDownSentence(disk, verdict.sentence));
 }
 
@@ -65,12 +65,12 @@ export async function probePeers(
  * Returns the addresses of peers that may be expecting a replacement for a member with unreadable
  * data.
  */
-export async function askWithoutData(
+export async function probeWithoutData(
   config: MemberConfig,
-  host: AskingHost,
+  host: ProbeHost,
   damage: Error,
 ): Promise<readonly string[]> {
-  const starter = starterOf(config, host.bound(config.peerAdvertise), undefined);
+  const starter = startingMemberOf(config, host.bound(config.peerAdvertise), undefined);
   const { others } = await survey(config, host, starter, damage.message);
   return others.map(({ address }) => address);
 }
@@ -78,8 +78,8 @@ export async function askWithoutData(
 /** @param earlier an existing reason to stay down, regardless of what the peers answer. */
 function survey(
   config: MemberConfig,
-  host: AskingHost,
-  starter: Starter,
+  host: ProbeHost,
+  starter: StartingMember,
   earlier: string | undefined,
 ): Promise<{ readonly verdict: Verdict; readonly others: readonly Presence[] }> {
   let { self } = starter;
@@ -100,13 +100,13 @@ function survey(
     addresses,
     listenMs: mayBeDialed && needsDialers ? listenTicks * config.heartbeatMs : 0,
     settles: (other: Presence) =>
-      isReturning ? keepsWorking(other, self) : awaits(other, self.address),
+      isReturning ? isOwnClusterRunning(other, self) : expectsMemberAt(other, self.address),
   };
   return new Promise((resolve) => {
     new Survey(host, plan, (others) => {
       const verdict: Verdict =
         earlier === undefined
-          ? verdictOf(starter, others)
+          ? decideStart(starter, others)
           : { kind: 'stayDown', sentence: earlier };
       // Any peer that probes from now on is too late to stop this member, and must stay down
       // itself.
@@ -123,23 +123,23 @@ function hasKnownPort({ peerListen, hasPeerSetting = false }: MemberConfig): boo
 }
 
 /** Returns the peer addresses in the settings. */
-function listedIn({ join, initialCluster }: MemberConfig): readonly string[] {
+function configuredPeers({ join, initialCluster }: MemberConfig): readonly string[] {
   return join ?? initialCluster.map(({ address }) => address);
 }
 
-function starterOf(
+function startingMemberOf(
   config: MemberConfig,
   address: string,
   recovered: Recovered | undefined,
-): Starter {
+): StartingMember {
   const self: Presence = {
-    ...unknownPast,
+    ...presenceDefaults,
     name: config.name,
     address,
     clusterId: '',
     stage: 'empty',
   };
-  const listed = listedIn(config);
+  const listed = configuredPeers(config);
   if (recovered === undefined) {
     const isAlone = config.join === undefined && config.initialCluster.length === 1;
     return { self, isAlone, fellows: [], listed };
@@ -165,9 +165,9 @@ function stageOf(recovered: Recovered): Stage {
 }
 
 /** Returns the member that was added at this member's address but has not started yet. */
-export async function waitingPlace(
+export async function findPendingMember(
   config: MemberConfig,
-  host: AskingHost,
+  host: ProbeHost,
   addresses: readonly string[],
 ): Promise<ClusterMember | undefined> {
   const { name } = config;

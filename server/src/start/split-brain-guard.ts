@@ -2,11 +2,11 @@
  * Decides whether a starting member may serve, based on what is running at the other peer
  * addresses.
  */
-import { awaits, titleOf } from '../member/membership/strangers.ts';
+import { expectsMemberAt, describeMember } from '../member/membership/strangers.ts';
 import type { Presence } from '../member/peers/frame.ts';
 import { joinAdvice } from '../member/peers/links.ts';
 
-export interface Starter {
+export interface StartingMember {
   readonly self: Presence;
   /** True if the member needs no other member to elect a leader. */
   readonly isAlone: boolean;
@@ -27,56 +27,56 @@ export type Verdict =
 
 const serve: Verdict = { kind: 'serve' };
 
-export function verdictOf(starter: Starter, others: readonly Presence[]): Verdict {
-  if (starter.self.stage === 'empty') return verdictOfEmpty(starter, others);
-  if (starter.self.stage === 'restored') return verdictOfRestored(starter, others);
-  return verdictOfReturning(starter, others);
+export function decideStart(starter: StartingMember, others: readonly Presence[]): Verdict {
+  if (starter.self.stage === 'empty') return decideForEmpty(starter, others);
+  if (starter.self.stage === 'restored') return decideForRestored(starter, others);
+  return decideForRestart(starter, others);
 }
 
 /** An empty member with peers cannot create a cluster without all of them; see `Joining`. */
-function verdictOfEmpty(starter: Starter, others: readonly Presence[]): Verdict {
+function decideForEmpty(starter: StartingMember, others: readonly Presence[]): Verdict {
   const { self, isAlone, whyNoBootstrap } = starter;
   if (!isAlone) return serve;
-  const rival = others.find(hasServed);
-  if (rival === undefined)
+  const conflict = others.find(hasServed);
+  if (conflict === undefined)
     return whyNoBootstrap === undefined ? serve : { kind: 'stop', sentence: whyNoBootstrap };
   const sentence =
-    `${self.name} has no data, and starting it would cause split brain: ${titleOf(rival)} ` +
+    `${self.name} has no data, and starting it would cause split brain: ${describeMember(conflict)} ` +
     `belongs to a cluster that already has a member at this address. ${joinAdvice(self)}`;
   return { kind: 'stayDown', sentence };
 }
 
-function verdictOfRestored({ self, isAlone }: Starter, others: readonly Presence[]): Verdict {
-  const rivals = others.filter((other) =>
+function decideForRestored({ self, isAlone }: StartingMember, others: readonly Presence[]): Verdict {
+  const conflicts = others.filter((other) =>
     isAlone ? other.stage !== 'empty' : hasServed(other) && other.clusterId !== self.clusterId,
   );
-  if (rivals.length === 0) return serve;
+  if (conflicts.length === 0) return serve;
   const start = `${self.name} was restored or recovered, and starting it would cause split brain`;
-  const led = rivals.find(({ stage }) => stage === 'led');
+  const led = conflicts.find(({ stage }) => stage === 'led');
   if (led !== undefined) {
-    const sentence = `${start}: ${titleOf(led)} belongs to a cluster that is still running. ${joinAdvice(self)}`;
+    const sentence = `${start}: ${describeMember(led)} belongs to a cluster that is still running. ${joinAdvice(self)}`;
     return { kind: 'stayDown', sentence };
   }
   // These members may elect a leader at any moment.
   const sentence =
-    `${start} with ${rivals.map(titleOf).join(' and ')}. Stop all other members, restart this ` +
+    `${start} with ${conflicts.map(describeMember).join(' and ')}. Stop all other members, restart this ` +
     'one, and then add the others with "lockstep member add NAME --peer-address HOST:PORT"';
   return { kind: 'stop', sentence };
 }
 
-function verdictOfReturning(starter: Starter, others: readonly Presence[]): Verdict {
+function decideForRestart(starter: StartingMember, others: readonly Presence[]): Verdict {
   const { self } = starter;
-  if (others.some((other) => keepsWorking(other, self))) return serve;
-  const successor = others.find((other) => hasServed(other) && succeeds(other, starter));
+  if (others.some((other) => isOwnClusterRunning(other, self))) return serve;
+  const successor = others.find((other) => hasServed(other) && supersedes(other, starter));
   if (successor === undefined) return serve;
   const sentence =
-    `${self.name} has data from a cluster that has been replaced: ${titleOf(successor)} ` +
+    `${self.name} has data from a cluster that has been replaced: ${describeMember(successor)} ` +
     `was restored or recovered and has been in service since. ${joinAdvice(self)}`;
   return { kind: 'stayDown', sentence };
 }
 
 /** Returns true if `self`'s cluster kept running without it, as during a rolling restart. */
-export function keepsWorking(other: Presence, self: Presence): boolean {
+export function isOwnClusterRunning(other: Presence, self: Presence): boolean {
   return other.clusterId === self.clusterId && ['led', 'leaderless'].includes(other.stage);
 }
 
@@ -89,12 +89,12 @@ function hasServed({ stage }: Presence): boolean {
  * cluster's backup. An etcd snapshot may name no former cluster, leaving `member add` as the only
  * sign.
  */
-function succeeds(other: Presence, { self, fellows, listed }: Starter): boolean {
-  const line = [self.clusterId, ...self.formerClusterIds];
-  if (line.includes(other.clusterId)) return false;
-  const isAwaited = awaits(other, self.address);
+function supersedes(other: Presence, { self, fellows, listed }: StartingMember): boolean {
+  const lineage = [self.clusterId, ...self.formerClusterIds];
+  if (lineage.includes(other.clusterId)) return false;
+  const isAwaited = expectsMemberAt(other, self.address);
   if (fellows.includes(other.address)) return isAwaited || other.formerClusterIds.length > 0;
   // Any cluster can add a wrong address, or take over one that the settings still list.
-  const isRelated = other.formerClusterIds.some((id) => line.includes(id));
+  const isRelated = other.formerClusterIds.some((id) => lineage.includes(id));
   return isRelated ? other.stage === 'led' : isAwaited && listed.includes(other.address);
 }

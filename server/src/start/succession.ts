@@ -3,15 +3,15 @@ import { promisify } from 'node:util';
 import type { MemberConfig } from '../config/config.ts';
 import type { Member } from '../member/member.ts';
 import { mustBeReplaced, RemovedMemberError } from '../storage/errors.ts';
-import { writeGaveWay } from '../storage/gave-way.ts';
-import { close, type DataHost, type OpenedData, openData, takePlace } from './data.ts';
-import { askWithoutData, waitingPlace } from './peer-probe.ts';
+import { markSuperseded } from '../storage/gave-way.ts';
+import { close, type DataHost, type OpenedData, openData, joinAsNewMember } from './data.ts';
+import { probeWithoutData, findPendingMember } from './peer-probe.ts';
 
 /** Opens the data directory, or creates a new one if the cluster has replaced this member. */
 export async function openOwnData(config: MemberConfig, host: DataHost): Promise<OpenedData> {
   const opened = await openData(config, host).catch(async (error: Error) => {
-    const addresses = mustBeReplaced(error) ? await askWithoutData(config, host, error) : [];
-    if (!(await prepareSuccessor(error, config, host, addresses))) throw error;
+    const addresses = mustBeReplaced(error) ? await probeWithoutData(config, host, error) : [];
+    if (!(await prepareReplacement(error, config, host, addresses))) throw error;
     return openData(config, host);
   });
   for (const warning of opened.recovered.warnings) host.log.process('recovered', warning);
@@ -24,7 +24,7 @@ export async function openOwnData(config: MemberConfig, host: DataHost): Promise
  * @param addresses the peer addresses of all members.
  * @returns true if the member can be started again.
  */
-export async function prepareSuccessor(
+export async function prepareReplacement(
   error: Error,
   config: MemberConfig,
   host: DataHost,
@@ -33,10 +33,10 @@ export async function prepareSuccessor(
   if (!mustBeReplaced(error)) return false;
   // Otherwise its service manager would restart it, and it would serve stale reads whenever its
   // former peers are down.
-  if (error instanceof RemovedMemberError) await promisify(writeGaveWay)(host.disk, error.message);
-  const successor = await waitingPlace(config, host, addresses);
+  if (error instanceof RemovedMemberError) await promisify(markSuperseded)(host.disk, error.message);
+  const successor = await findPendingMember(config, host, addresses);
   if (successor === undefined) return false;
-  await close(await takePlace(config, host, successor));
+  await close(await joinAsNewMember(config, host, successor));
   return true;
 }
 

@@ -3,12 +3,12 @@ import type { ClusterId } from '@lockstep/client/protocol';
 import { UpstreamAuthentication } from '../gateway/authentication.ts';
 import { ReadCache } from '../gateway/cache/read-cache.ts';
 import { UpstreamCluster, type UpstreamClusterOptions } from '../gateway/cluster.ts';
-import { ClusterHistory } from '../gateway/cluster-history.ts';
+import { RestoreDetector } from '../gateway/cluster-history.ts';
 import { type OpenMembersOptions, openMembers } from '../gateway/lockstep/recognition.ts';
 import { MemberConnections } from '../gateway/member-connections.ts';
-import { type Past, Replacements } from '../gateway/replacements.ts';
+import { type ReplacementHistory, ClusterReplacements } from '../gateway/replacements.ts';
 import { GatewayService } from '../gateway/service.ts';
-import { StatusPolls, type StatusReports } from '../gateway/status-polls.ts';
+import { StatusPoller, type StatusReports } from '../gateway/status-polls.ts';
 import { UpstreamStore } from '../gateway/store.ts';
 import { UpstreamWatches } from '../gateway/watch/upstream-watches.ts';
 import type { Clock } from '../ports.ts';
@@ -27,13 +27,13 @@ export interface UpstreamServiceOptions
   readonly cacheBytes: number;
   readonly clock: Clock;
   readonly isLockstep?: OpenMembersOptions['isLockstep'];
-  readonly past: Past;
+  readonly past: ReplacementHistory;
   readonly reports: UpstreamReports;
   /**
    * Called once if the cluster was replaced. The caller must then close the service and pass the
    * argument to a new one.
    */
-  readonly replaced: (past: Past) => void;
+  readonly replaced: (past: ReplacementHistory) => void;
 }
 
 export interface UpstreamReports extends StatusReports {
@@ -70,7 +70,7 @@ export async function openUpstreamService(
   }: UpstreamServiceOptions,
   closers: Closers,
 ): Promise<UpstreamService> {
-  const replacements = new Replacements(past, replaced);
+  const replacements = new ClusterReplacements(past, replaced);
   const cluster = new UpstreamCluster({
     endpoints,
     tls,
@@ -82,13 +82,13 @@ export async function openUpstreamService(
     refused: (user) => authentication.forget(user),
   });
   closers.push(async () => cluster.close());
-  const history = new ClusterHistory({ cluster, replaced: () => replacements.noticed() });
+  const history = new RestoreDetector({ cluster, replaced: () => replacements.noticed() });
   const authentication = new UpstreamAuthentication({
     calls: cluster,
     wallMs: () => clock.wallMs(),
     isAuthEnabled: () => cluster.isAuthEnabled,
   });
-  const polls = new StatusPolls(cluster, reports, clock);
+  const polls = new StatusPoller(cluster, reports, clock);
   closers.push(async () => polls.close());
   await polls.answered;
 
@@ -157,7 +157,7 @@ export async function openUpstreamService(
   };
 }
 
-interface Refreshed {
+interface RefreshContext {
   readonly cluster: UpstreamCluster;
   readonly store: UpstreamStore;
   readonly connections: MemberConnections;
@@ -169,7 +169,7 @@ interface Refreshed {
  * enabled.
  */
 function startRefreshing(
-  { cluster, store, connections, clock }: Refreshed,
+  { cluster, store, connections, clock }: RefreshContext,
   compareHistory: () => Promise<void>,
 ): () => Promise<void> {
   const refresh = (): void => {

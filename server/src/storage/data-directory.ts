@@ -61,7 +61,7 @@ export function readDataDirectory(disk: Disk): DataDirectory | undefined {
 export function writeDataDirectory(disk: Disk, directory: DataDirectory, done: Done): void {
   const content = {
     format: storageFormat,
-    identity: written(directory.identity),
+    identity: canonicalIdentity(directory.identity),
     complete: directory.complete,
   };
   const text = `${JSON.stringify({ ...content, checksum: checksumOf(content) }, undefined, 2)}\n`;
@@ -88,7 +88,7 @@ export function writeDataDirectory(disk: Disk, directory: DataDirectory, done: D
 }
 
 /** The checksum depends on the order of the fields. */
-function written(identity: DirectoryIdentity): DirectoryIdentity {
+function canonicalIdentity(identity: DirectoryIdentity): DirectoryIdentity {
   const { clusterId, memberId, directoryId, name, token, origin } = identity;
   return {
     clusterId,
@@ -136,7 +136,7 @@ function parse(disk: Disk, text: string): DataDirectory {
   try {
     content = JSON.parse(text);
   } catch {
-    throw damaged(disk);
+    throw corruptError(disk);
   }
   const { format, identity, complete, checksum } = fieldsOf(content);
   // Check the format first: a newer one may have other fields and another checksum.
@@ -150,17 +150,17 @@ function parse(disk: Disk, text: string): DataDirectory {
   const areTexts = isText(clusterId) && isText(memberId) && isText(directoryId) && isText(name);
   const known =
     areTexts && (token === undefined || isText(token)) && isOrigin(origin)
-      ? written({ clusterId, memberId, directoryId, name, token, origin })
+      ? canonicalIdentity({ clusterId, memberId, directoryId, name, token, origin })
       : undefined;
   if (known === undefined || format !== storageFormat || typeof complete !== 'boolean')
-    throw damaged(disk);
+    throw corruptError(disk);
   if (checksum !== checksumOf({ format, identity: known, complete })) {
-    throw damaged(disk);
+    throw corruptError(disk);
   }
   return { identity: known, complete };
 }
 
-function damaged(disk: Disk): IncompleteDataError {
+function corruptError(disk: Disk): IncompleteDataError {
   return new IncompleteDataError(`${disk.location}/${identityFile} is corrupt or has been edited.`);
 }
 

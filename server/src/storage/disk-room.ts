@@ -4,7 +4,7 @@ const mebibyte = 1024 * 1024;
 /** The log is released in whole segments, so a small disk needs small ones. */
 const segmentsPerDisk = 32;
 
-export interface DiskRoom {
+export interface DiskCapacity {
   readonly freeBytes: number;
   /** The free space plus the size of the member's files. */
   readonly totalBytes: number;
@@ -12,7 +12,7 @@ export interface DiskRoom {
   readonly segmentBytes: number;
 }
 
-export function measureRoom(disk: Disk, segmentBytesMax: number): DiskRoom {
+export function measureRoom(disk: Disk, segmentBytesMax: number): DiskCapacity {
   const freeBytes = disk.freeBytes?.() ?? Infinity;
   const totalBytes = freeBytes + (disk.usedBytes?.() ?? 0);
   const mebibytes = Math.max(1, Math.floor(totalBytes / segmentsPerDisk / mebibyte));

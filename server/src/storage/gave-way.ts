@@ -5,12 +5,12 @@
  */
 import type { Disk, Done } from '../ports.ts';
 
-export const gaveWayFile = 'gave-way.txt';
+export const supersededFile = 'gave-way.txt';
 
 /** Returns the recorded reason, or undefined if there is no marker file. */
-export function readGaveWay(disk: Disk): string | undefined {
-  if (!disk.list().includes(gaveWayFile)) return undefined;
-  const file = disk.open(gaveWayFile, 'read');
+export function readSupersededReason(disk: Disk): string | undefined {
+  if (!disk.list().includes(supersededFile)) return undefined;
+  const file = disk.open(supersededFile, 'read');
   try {
     const reason = new TextDecoder().decode(file.read(0, file.size())).trim();
     return reason || 'this member was superseded by another cluster';
@@ -20,11 +20,11 @@ export function readGaveWay(disk: Disk): string | undefined {
 }
 
 export function stayDownSentence({ location }: Disk, reason: string): string {
-  return `${reason}. To abandon that cluster instead, stop all its members and delete ${location}/${gaveWayFile}`;
+  return `${reason}. To abandon that cluster instead, stop all its members and delete ${location}/${supersededFile}`;
 }
 
-export function writeGaveWay(disk: Disk, reason: string, done: Done): void {
-  const file = disk.open(gaveWayFile, 'create');
+export function markSuperseded(disk: Disk, reason: string, done: Done): void {
+  const file = disk.open(supersededFile, 'create');
   const finish: Done = (error) => {
     file.close();
     if (error === undefined) disk.syncDirectory(done);

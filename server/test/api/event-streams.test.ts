@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { connect, http, type OpenApis, open, openApis } from '../../../test/support/apis.ts';
-import { enforceRights } from '../../../test/support/secured-apis.ts';
+import { enforcePermissions } from '../../../test/support/secured-apis.ts';
 import { turn } from '../../../test/support/turn.ts';
 import { eventsOf, PageValues } from '../support/event-stream.ts';
 
@@ -174,7 +174,7 @@ test('[W-52] a stream that starts with values is refused before the first one if
   await put(apis, 'a', '1');
   const { revision } = (await put(apis, 'a', '2')).json.header;
   await apis.store.run('kv.compact', { revision });
-  enforceRights(apis.store);
+  enforcePermissions(apis.store);
   const { store } = apis;
   const permission = { kind: 'read', key: 'a' as never, rangeEnd: '' as never } as const;
   for (const change of [
@@ -212,7 +212,7 @@ test('[W-13] a stream or WebSocket whose login is checked while the member stops
   ];
   for (const isRefused of refusals) {
     const apis = await openApis(t, { limits: { stopMs: 10_000 } });
-    enforceRights(apis.store);
+    enforcePermissions(apis.store);
     apis.credentials.hold();
     const refused = isRefused(apis);
     while (apis.credentials.checks === 0) await turn();

@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { http, openApis } from '../../../test/support/apis.ts';
 import { readMetrics } from '../../../test/support/metrics-text.ts';
-import { contentType, expose } from '../../src/api/metrics/exposition.ts';
-import { doubling, Histogram } from '../../src/metrics/histogram.ts';
+import { contentType, formatMetrics } from '../../src/api/metrics/exposition.ts';
+import { exponentialBuckets, Histogram } from '../../src/metrics/histogram.ts';
 
 test('labels and help texts with quotes, backslashes and newlines are escaped', () => {
   const text = 'a "b" \\ c\nd';
-  const page = expose([
+  const page = formatMetrics([
     { name: 'x_total', type: 'counter', help: text, samples: [{ labels: { of: text }, value: 3 }] },
   ]);
   assert.equal(
@@ -20,9 +20,9 @@ test('labels and help texts with quotes, backslashes and newlines are escaped', 
 });
 
 test('a histogram has cumulative buckets with inclusive bounds', () => {
-  const histogram = new Histogram(doubling(0.5, 3));
+  const histogram = new Histogram(exponentialBuckets(0.5, 3));
   for (const value of [0.1, 0.5, 0.6, 2, 2.5]) histogram.observe(value);
-  const page = expose([
+  const page = formatMetrics([
     {
       name: 'h',
       type: 'histogram',
@@ -42,7 +42,7 @@ test('a histogram has cumulative buckets with inclusive bounds', () => {
 });
 
 test('a metric without samples is omitted', () => {
-  assert.equal(expose([{ name: 'x', type: 'gauge', help: 'x', samples: [] }]), '');
+  assert.equal(formatMetrics([{ name: 'x', type: 'gauge', help: 'x', samples: [] }]), '');
 });
 
 test('the parser of the metrics format rejects invalid pages', () => {

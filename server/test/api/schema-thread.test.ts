@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Maintenance, op, pause } from '@lockstep/client';
-import { CommandedMember } from '../../../test/support/commanded-member.ts';
+import { MemberWithCli } from '../../../test/support/commanded-member.ts';
 
 describe('the schemas of a member', () => {
-  const member = new CommandedMember();
+  const member = new MemberWithCli();
   const patient = { timeoutMs: 120_000 };
   const set = async (prefix, schema) => {
     // A new cluster enforces schemas once it has raised its version.

@@ -199,7 +199,7 @@ test('a checked write whose reply is lost runs once, and schemas hold after a re
   await assert.rejects(once.put('app/db/port', 'x'), violation(/integer/));
 });
 
-async function withUser(t: TestContext, schema: object, rights: Record<string, string>) {
+async function withUser(t: TestContext, schema: object, permissions: Record<string, string>) {
   const { store, client, clientOf } = await startAlone(t);
   await client.put(schemaKey, JSON.stringify(schema));
   await client.txn({
@@ -211,7 +211,7 @@ async function withUser(t: TestContext, schema: object, rights: Record<string, s
     store.changeRights({ action: 'roleAdd', role: name });
     store.changeRights({ action: 'userGrantRole', name, role: name });
   }
-  for (const [folder, kind] of Object.entries(rights)) {
+  for (const [folder, kind] of Object.entries(permissions)) {
     const permission = { kind, ...folderRange(folder) };
     store.changeRights({ action: 'roleGrantPermission', role: 'ada', permission });
   }

@@ -6,7 +6,7 @@ import { requestRange } from '../../src/api/json/keys.ts';
 import { ConnectionTurns } from '../../src/api/json/turns.ts';
 import { Random } from '../../src/core/base/random.ts';
 import { putMessage } from '../../src/core/messages/requests.ts';
-import { readStanding } from '../../src/gateway/standing.ts';
+import { readQueuePosition } from '../../src/gateway/standing.ts';
 import { anyone } from '../../src/service/caller.ts';
 import { AuthRig } from '../support/auth-rig.ts';
 
@@ -215,7 +215,7 @@ test('a gateway and a member find the entry ahead in random queues', async () =>
       const ahead = nearest?.relation === 'blocks' ? nearest.key : undefined;
       const expected = { exists: true, ahead, isOnly: older.length === 1, stamp };
       assert.deepEqual(await service.standing(place, anyone, false), expected);
-      assert.deepEqual(await readStanding(store, place), expected);
+      assert.deepEqual(await readQueuePosition(store, place), expected);
       older.push({ key, relation });
     }
   }

@@ -357,10 +357,10 @@ test('[W-93] a replaced member keeps its vote until the new member is a voter', 
 
 test('a member that cannot join stops with the reason: it was not added, or no member answers', async (t) => {
   const cluster = await start(t);
-  const stranger = cluster.join('d');
-  await cluster.advanceUntil(() => stranger.stoppedBy !== undefined);
+  const uninvited = cluster.join('d');
+  await cluster.advanceUntil(() => uninvited.stoppedBy !== undefined);
   assert.match(
-    stranger.stoppedBy?.message ?? '',
+    uninvited.stoppedBy?.message ?? '',
     /no member has been added with the address d\.test:2380.*lockstep member add d --peer-address d\.test:2380/,
   );
   for (const name of ['a', 'b', 'c']) cluster.pause(name);

@@ -11,7 +11,7 @@ import { encodeCommand } from '../../src/core/commands/command-codec.ts';
 import type { Message } from '../../src/core/raft/message.ts';
 import { TcpPeerNetwork } from '../../src/io/tcp-peer-network.ts';
 import { decodeFrame, encodeFrame, type PeerFrame } from '../../src/member/peers/frame.ts';
-import { FuzzedCluster, strangerId } from '../support/fuzz/cluster.ts';
+import { FuzzedCluster, nonMemberId } from '../support/fuzz/cluster.ts';
 import { byteMutations, fuzz, fuzzRuns, joined, mutatedBytes } from '../support/fuzz/fuzz.ts';
 import { frames as anyFrames, type MessageParts, talkOf } from '../support/fuzz/values.ts';
 import { closeOf } from '../support/socket-close.ts';
@@ -42,7 +42,7 @@ function partsOf(from: fc.Arbitrary<string>): MessageParts {
   return {
     from,
     to: fc.constantFrom('1', '2', '3'),
-    members: fc.constantFrom('1', '2', '3', strangerId, ''),
+    members: fc.constantFrom('1', '2', '3', nonMemberId, ''),
     term: near,
     index: near,
     payload,
@@ -118,14 +118,14 @@ interface Attack {
 
 function attacksOf(from: string | undefined): fc.Arbitrary<Attack> {
   return fc
-    .tuple(fc.nat(2), framesFrom(from ?? strangerId), fc.nat({ max: 400 }))
+    .tuple(fc.nat(2), framesFrom(from ?? nonMemberId), fc.nat({ max: 400 }))
     .map(([to, frames, ms]) => ({ to, from, frames, ms }));
 }
 
 const attacks = fc.array(
   fc.oneof(
     attacksOf(undefined),
-    { weight: 3, arbitrary: attacksOf(strangerId) },
+    { weight: 3, arbitrary: attacksOf(nonMemberId) },
     { weight: 2, arbitrary: fc.constantFrom('1', '2', '3').chain(attacksOf) },
   ),
   { minLength: 3, maxLength: 14, size: 'max' },
@@ -133,7 +133,7 @@ const attacks = fc.array(
 
 function attack(cluster: FuzzedCluster, list: readonly Attack[], all: boolean): void {
   for (const { to, from, frames, ms } of list) {
-    const asMember = from !== strangerId;
+    const asMember = from !== nonMemberId;
     const said = frames.filter((bytes) => {
       const frame = all ? undefined : readable(bytes);
       return frame === undefined || isHarmless(frame, asMember);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { type ErrorCode, TableError } from '@lockstep/client/protocol';
 import { http, type OpenApis, openApis } from '../../../test/support/apis.ts';
-import { enforceRights } from '../../../test/support/secured-apis.ts';
+import { enforcePermissions } from '../../../test/support/secured-apis.ts';
 import { TestStore } from '../../../test/support/test-store.ts';
 import { GatewayService } from '../../src/gateway/service.ts';
 import type { Authenticator } from '../../src/service/auth/authenticator.ts';
@@ -61,7 +61,7 @@ test('[W-51] invalid waits are refused, and a wait needs permission', async (t) 
   assert.match(await refusal('changedSince=1&waitSeconds=601'), /from 1 to 600; got "601"/);
   assert.match(await refusal('waitSeconds=5'), /requires changedSince/);
   assert.match(await refusal('changedSince=1&revision=1'), /are mutually exclusive/);
-  enforceRights(apis.store);
+  enforcePermissions(apis.store);
   assert.equal((await http(apis, '/v1/kv/a?changedSince=1')).status, 401);
 });
 

@@ -1,5 +1,5 @@
 import { noLease } from '../../src/core/model.ts';
-import { ClusterHistory } from '../../src/gateway/cluster-history.ts';
+import { RestoreDetector } from '../../src/gateway/cluster-history.ts';
 import {
   UpstreamWatches,
   type UpstreamWatchesOptions,
@@ -12,7 +12,7 @@ export class UpstreamWatchRig {
   readonly etcd = new FakeEtcd();
   readonly clock = new SteppedClock();
   readonly watches: UpstreamWatches;
-  readonly history: ClusterHistory;
+  readonly history: RestoreDetector;
   /** How often the gateway has noticed that the data of the etcd was replaced. */
   replacements = 0;
 
@@ -20,7 +20,7 @@ export class UpstreamWatchRig {
     const replaced = (): void => {
       this.replacements++;
     };
-    this.history = new ClusterHistory({ cluster: this.etcd, replaced });
+    this.history = new RestoreDetector({ cluster: this.etcd, replaced });
     this.watches = new UpstreamWatches({
       calls: this.etcd,
       clock: this.clock,

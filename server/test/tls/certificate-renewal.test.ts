@@ -7,7 +7,7 @@ import { expiredAuthority, inDays, TestAuthority } from '../../../test/support/c
 import { resolveConfig, resolveGatewayConfig } from '../../src/config/config.ts';
 import { openTls } from '../../src/start/certificates.ts';
 import { checkGateway, checkMember } from '../../src/start/check.ts';
-import { logOver } from '../../src/start/log.ts';
+import { wrapLogger } from '../../src/start/log.ts';
 
 type Options = Parameters<TestAuthority['issue']>[1];
 
@@ -27,7 +27,7 @@ async function opened(t: TestContext, options?: Options) {
   const warn = (_: object, sentence: string): void => void warned.push(sentence);
   const log = new EventEmitter();
   const info = (): void => void log.emit('info');
-  const tls = await openTls(config, logOver({ info, warn, error: warn }, 'a'));
+  const tls = await openTls(config, wrapLogger({ info, warn, error: warn }, 'a'));
   t.after(() => tls.close());
   return {
     cert,

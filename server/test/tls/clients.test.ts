@@ -137,8 +137,8 @@ for (const [what, made, reason] of [
 
 test('a client certificate from another CA is refused', async (t) => {
   const scene = await secureApis(t);
-  const stranger = new TestAuthority(t).issue('stranger', { usages: ['client'] });
-  const tls = { ca: scene.authority.ca, cert: stranger.cert, key: stranger.key };
+  const untrusted = new TestAuthority(t).issue('stranger', { usages: ['client'] });
+  const tls = { ca: scene.authority.ca, cert: untrusted.cert, key: untrusted.key };
   await failure(https(scene.port, '/version', tls));
   assert.match(scene.refused.join(), /not signed by a trusted CA/);
 });
@@ -151,9 +151,9 @@ test('an intermediate CA can be the only trusted one', async (t) => {
   const client = new Client({ endpoints: apis.address, tls: { ca: issuing.ca, cert, key } });
   t.after(() => client.close());
   await client.put('a', '1');
-  const stranger = new TestAuthority(t).issue('stranger');
+  const untrusted = new TestAuthority(t).issue('stranger');
   const options = { ca: issuing.ca, allowPartialTrustChain: true };
-  await failure(https(apis.port, '/version', { ...options, ...stranger }));
+  await failure(https(apis.port, '/version', { ...options, ...untrusted }));
 });
 
 test('a revoked client certificate is refused in the next handshake', async (t) => {

@@ -84,13 +84,13 @@ test('members connect over TLS and verify each other', async (t) => {
 
 test('a dialing member needs TLS and a certificate of the same CA', async (t) => {
   const authority = new TestAuthority(t);
-  const stranger = new TestAuthority(t);
+  const untrustedCa = new TestAuthority(t);
   const a = await listening(t, await tlsOf(authority, authority.issue('a')));
   const dialed = async (kept: Kept): Promise<void> => {
     const answer = await a.dial(await tlsOf(authority, kept));
     assert.equal(typeof answer, 'string');
   };
-  await dialed(stranger.issue('b'));
+  await dialed(untrustedCa.issue('b'));
   assert.match(
     a.refused.join(),
     /rejected a peer connection.*: its certificate is not signed by a trusted CA/,
@@ -113,9 +113,9 @@ test('an intermediate CA can be the only trusted one', async (t) => {
 
 test('a listening member needs a certificate of the same CA and for its address', async (t) => {
   const authority = new TestAuthority(t);
-  const stranger = new TestAuthority(t);
+  const untrustedCa = new TestAuthority(t);
   const own = await tlsOf(authority, authority.issue('b'));
-  const foreign = await listening(t, await tlsOf(authority, stranger.issue('a')));
+  const foreign = await listening(t, await tlsOf(authority, untrustedCa.issue('a')));
   assert.match(String(await foreign.dial(own)), /not signed by a trusted CA/);
   const elsewhere = authority.issue('a', { hosts: ['10.0.0.9'] });
   const misplaced = await listening(t, await tlsOf(authority, elsewhere));

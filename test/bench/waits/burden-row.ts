@@ -3,7 +3,7 @@ import { messageOf } from './call.ts';
 import type { Outcome } from './measure.ts';
 
 /** Requests that cost a member much time or memory. Each row has new members. */
-export interface BurdenRow {
+export interface StressRow {
   /** Selects the row on the command line. Several rows may have the same name. */
   readonly name: string;
   readonly request: string;

@@ -4,7 +4,7 @@ import { at, startCluster } from '../clusters.ts';
 import { lockstep } from '../lockstep.ts';
 import type { Cluster } from '../model.ts';
 import { fill } from '../one-member.ts';
-import type { BurdenRow } from './burden-row.ts';
+import type { StressRow } from './burden-row.ts';
 import { call } from './call.ts';
 import type { Measure, Outcome } from './measure.ts';
 import { OtherClient, type OtherClientOptions } from './other-client.ts';
@@ -13,9 +13,9 @@ import { printRow } from './rows.ts';
 const heapMebibytes = 512;
 
 /** Runs a row with new members. */
-export async function burden(
+export async function stress(
   measure: Measure,
-  row: BurdenRow,
+  row: StressRow,
   operation: OtherClientOptions['operation'],
 ): Promise<void> {
   const system = lockstep([`--max-old-space-size=${heapMebibytes}`, ...measure.nodeArguments]);

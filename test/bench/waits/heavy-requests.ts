@@ -4,7 +4,7 @@ import type { WebSocket } from 'ws';
 import { at } from '../clusters.ts';
 import { keyName } from '../one-member.ts';
 import { median } from '../statistics.ts';
-import { type BurdenRow, tally } from './burden-row.ts';
+import { type StressRow, tally } from './burden-row.ts';
 import { call, post } from './call.ts';
 import { largeRange, newConnectionMs, openWebSocket, putLargeValues } from './connections.ts';
 import { OtherClient } from './other-client.ts';
@@ -20,7 +20,7 @@ const nestedTransactions = `${'{"success":[{"requestTxn":'.repeat(transactionLev
 const everyKey = { prefix: 'key-', countOnly: true };
 const put = { put: { key: 'changed', value: '1' } };
 
-function nesting(path: string, body: string, content: string): BurdenRow {
+function nesting(path: string, body: string, content: string): StressRow {
   return {
     name: 'nesting',
     request: `${bodies} bodies of nested ${content} for ${path}`,
@@ -36,7 +36,7 @@ function nesting(path: string, body: string, content: string): BurdenRow {
   };
 }
 
-function transaction(request: string, success: readonly object[]): BurdenRow {
+function transaction(request: string, success: readonly object[]): StressRow {
   return {
     name: 'transactions',
     request: `transaction with ${request}`,
@@ -68,7 +68,7 @@ function response(socket: WebSocket): Promise<void> {
 }
 
 /** Runs a row with a cluster of three, and reports elections and the longest wait of a client that writes. */
-function inCluster(row: BurdenRow): BurdenRow {
+function inCluster(row: StressRow): StressRow {
   return {
     ...row,
     request: `${row.request}, three members`,
@@ -95,7 +95,7 @@ function inCluster(row: BurdenRow): BurdenRow {
   };
 }
 
-const deletion: BurdenRow = {
+const deletion: StressRow = {
   name: 'delete',
   request: 'delete 200,000 keys',
   keys: 200_000,
@@ -108,7 +108,7 @@ const deletion: BurdenRow = {
 const readsPerClient = 40;
 const probeEveryMs = 250;
 
-const longReads: BurdenRow = {
+const longReads: StressRow = {
   name: 'reads',
   request: `${readers} clients count all keys ${readsPerClient} times at once`,
   keys: 10_000,
@@ -135,7 +135,7 @@ const largestWrite = transaction('31 x 64 counts and a put', [
   ...nested([31, 64], { range: everyKey }),
 ]);
 
-export const heavyRequests: readonly BurdenRow[] = [
+export const heavyRequests: readonly StressRow[] = [
   nesting('/v1/kv.range', nestedArrays, 'arrays'),
   nesting('/v3/kv/range', nestedArrays, 'arrays'),
   nesting('/v3/watch', nestedArrays, 'arrays'),

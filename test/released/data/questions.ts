@@ -73,8 +73,8 @@ export const settingsQuestions: readonly (readonly string[])[] = [
 
 /** The time of a gateway cannot be set, and the state of a fleet depends on the time. */
 export const gatewayQuestions = [
-  ...memberQuestions.filter(([verb]) => verb !== 'reboot'),
-  ...userQuestions.filter(([verb]) => verb !== 'get'),
+  ...memberQuestions.filter(([command]) => command !== 'reboot'),
+  ...userQuestions.filter(([command]) => command !== 'get'),
 ];
 
 /** Commands for a new member, first with text and then with JSON output. */

@@ -50,7 +50,7 @@ export async function writeUpdates(processes: OwnProcesses): Promise<void> {
   await writeInstallations(fleet);
   await writeStops(fleet);
   await writeSlots(fleet);
-  await writeDoubts(fleet);
+  await writeProblemHosts(fleet);
   await operator.setGroup('fleetlock', usual);
   const fleetLock = new FleetLock(own.client, { holdMs: 5_000 });
   await fleetLock.preReboot({ id: 'fleetlock-1', group: 'fleetlock', signal: over.signal });
@@ -126,13 +126,13 @@ async function writeSlots(fleet: FleetWriter): Promise<void> {
   await fleet.inState('was-red', 'draining');
 }
 
-async function writeDoubts(fleet: FleetWriter): Promise<void> {
+async function writeProblemHosts(fleet: FleetWriter): Promise<void> {
   const why = 'dpkg was interrupted';
-  const doubts: Readonly<Record<string, Habits>> = {
+  const problems: Readonly<Record<string, Habits>> = {
     obstructed: { obstacle: async () => ({ cause: 'half-installed', why }) },
     outdated: { needsReboot: async () => ({ needed: 'no', outdated: 'it boots an older kernel' }) },
   };
-  for (const [id, habits] of Object.entries(doubts)) {
+  for (const [id, habits] of Object.entries(problems)) {
     await fleet.agent(id, 'idle', habits);
     await fleet.until(id, 'has a doubt', ({ unknownNeed }) => unknownNeed !== undefined);
   }

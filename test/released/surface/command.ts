@@ -7,7 +7,7 @@ export async function commandFacts(): Promise<string[]> {
   const environment = await lockstep(['help', 'environment']);
   const exitCodes = await lockstep(['help', 'exit-codes']);
   return [
-    ...commandVerbs().flatMap(verbFacts),
+    ...allCommands().flatMap(factsOfCommand),
     ...(environment.exitCode === 0 ? ['topic environment'] : []),
     ...(exitCodes.exitCode === 0 ? ['topic exit-codes'] : []),
     ...[...exitCodes.stdout.toString().matchAll(/^ {2}(\d+) {2}/gm)].map(
@@ -16,26 +16,26 @@ export async function commandFacts(): Promise<string[]> {
   ];
 }
 
-export interface Verb {
+export interface CommandDefinition {
   /** Empty for `lockstep` itself. */
   readonly path: readonly string[];
   readonly command: Command;
 }
 
 /** Includes `lockstep` itself and hidden commands. */
-export function commandVerbs(): Verb[] {
+export function allCommands(): CommandDefinition[] {
   return below({ path: [], command: buildProgram(processIo).command });
 }
 
-function below(verb: Verb): Verb[] {
+function below(verb: CommandDefinition): CommandDefinition[] {
   const { path, command } = verb;
-  const verbs = command.commands.flatMap((one) =>
+  const commands = command.commands.flatMap((one) =>
     [one.name(), ...one.aliases()].map((name) => ({ path: [...path, name], command: one })),
   );
-  return [verb, ...verbs.flatMap(below)];
+  return [verb, ...commands.flatMap(below)];
 }
 
-function verbFacts({ path, command }: Verb): string[] {
+function factsOfCommand({ path, command }: CommandDefinition): string[] {
   const line = ['lockstep', ...path].join(' ');
   // Commander lists --help separately from other options. Every command has it, so it is listed only once.
   const options = path.length > 0 ? command.options : command.createHelp().visibleOptions(command);

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { lockstep } from '../../support/command.ts';
-import { commandVerbs } from './command.ts';
+import { allCommands } from './command.ts';
 import { publishedPackages } from './packages.ts';
 
 export async function settingFacts(): Promise<string[]> {
@@ -46,7 +46,7 @@ async function helpPages(): Promise<string> {
   const writeOut = (page: string): void => {
     pages.push(page);
   };
-  for (const { command } of commandVerbs()) command.configureOutput({ writeOut }).outputHelp();
+  for (const { command } of allCommands()) command.configureOutput({ writeOut }).outputHelp();
   return pages.join('\n');
 }
 
@@ -61,7 +61,7 @@ function unitFiles(): string[] {
 
 /** Returns the flags of `serve` that are also keys of its configuration file. */
 function fileKeys(file: string): string[] {
-  const serve = commandVerbs().find(({ path }) => path.join() === 'serve');
+  const serve = allCommands().find(({ path }) => path.join() === 'serve');
   const flags = serve?.command.options.flatMap(({ long }) => (long ? [long.slice(2)] : [])) ?? [];
   const unknown = 'no-such-setting';
   writeFileSync(file, [...flags, unknown].map((key) => `${key}: 1\n`).join(''));

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LiveCache, Maintenance, Members } from '@lockstep/client';
-import { HealthPages } from '../../../server/src/api/json/http/health-pages.ts';
+import { HealthEndpoints } from '../../../server/src/api/json/http/health-pages.ts';
 import { faults, foreverMs } from './faults.ts';
 import { Stage } from './stage.ts';
 
@@ -20,7 +20,7 @@ async function start(t, options = {}) {
   await world.advance(1_000);
   log.length = 0;
   const statusCode = async ({ service }, path, query = '') => {
-    const answer = new HealthPages(service).answer({ path, query });
+    const answer = new HealthEndpoints(service).answer({ path, query });
     await world.advance(50);
     return (await world.advanceUntil(Promise.race([answer, world.pause(50)])))?.status;
   };

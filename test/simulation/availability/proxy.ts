@@ -1,4 +1,4 @@
-import { HealthPages } from '../../../server/src/api/json/http/health-pages.ts';
+import { HealthEndpoints } from '../../../server/src/api/json/http/health-pages.ts';
 import type { EtcdMember } from '../gateways/etcd-member.ts';
 import type { EtcdWorld } from '../gateways/etcd-world.ts';
 
@@ -15,7 +15,7 @@ export const isReady: ProxyCheck = async (world, { host, service }) => {
   if (service === undefined) return false;
   const timeout = world.pause(intervalMs).then(() => false);
   if (host.isPaused) return timeout;
-  const answer = new HealthPages(service).answer({ path: '/readyz', query: '' });
+  const answer = new HealthEndpoints(service).answer({ path: '/readyz', query: '' });
   return Promise.race([timeout, answer.then(({ status }) => status === 200)]);
 };
 

@@ -6,12 +6,12 @@ import { ClientNetwork } from '../../../server/testing/client-network.ts';
 import { ClusterClock } from '../../../server/testing/cluster-clock.ts';
 import {
   type ClusterSettings,
-  checked,
+  checkOptions,
   clientAddressOf,
   configOf,
   memberNames,
 } from '../../../server/testing/cluster-options.ts';
-import { Pump } from '../../../server/testing/pump.ts';
+import { EventPump } from '../../../server/testing/pump.ts';
 import { SimMember, type SimWorld } from '../../../server/testing/sim-member.ts';
 import { SimNetwork } from '../../../server/testing/sim-network.ts';
 import { SimTime, wallStartMs } from '../../../server/testing/sim-time.ts';
@@ -44,7 +44,7 @@ export class EtcdWorld {
   readonly #options: EtcdWorldOptions;
   readonly #time = new SimTime();
   /** A gateway always waits for events inside the members. */
-  readonly #pump = new Pump(
+  readonly #pump = new EventPump(
     this.#time,
     () => this.#addresses.length > 0 || this.members.some(({ host }) => host.isBusy),
   );
@@ -64,7 +64,7 @@ export class EtcdWorld {
     this.clock = this.#newClock();
     const peers = new SimNetwork(time, new Random(random.next()));
     this.peers = peers;
-    const cluster = checked({ members, seed, settings });
+    const cluster = checkOptions({ members, seed, settings });
     const names = memberNames(cluster);
     this.#addresses = Array.from({ length: gateways }, (_, at) => `gateway-${at + 1}.test:2379`);
     const addresses = [...names.map(clientAddressOf), ...this.#addresses];

@@ -1,6 +1,6 @@
 import type { Duplex } from 'node:stream';
 import { JsonApi } from '../../../server/src/api/json/json-api.ts';
-import { noPast, type Past } from '../../../server/src/gateway/replacements.ts';
+import { noReplacements, type ReplacementHistory } from '../../../server/src/gateway/replacements.ts';
 import { type Closers, openUpstreamService } from '../../../server/src/start/upstream-service.ts';
 import type { ClientNetwork } from '../../../server/testing/client-network.ts';
 import { SimApi } from '../../../server/testing/sim-api.ts';
@@ -25,10 +25,10 @@ export class SimGateway {
 
   constructor(options: SimGatewayOptions) {
     this.options = options;
-    void this.#open(noPast);
+    void this.#open(noReplacements);
   }
 
-  async #open(past: Past): Promise<void> {
+  async #open(past: ReplacementHistory): Promise<void> {
     const { name, address, endpoints, time, clients, dial, onInternalError, trace } = this.options;
     const clock = new SimClock(time);
     let open = (): void => {};
@@ -71,7 +71,7 @@ export class SimGateway {
     open();
   }
 
-  async #openAnew(past: Past, endReplaced: () => void): Promise<void> {
+  async #openAnew(past: ReplacementHistory, endReplaced: () => void): Promise<void> {
     this.options.trace(`begins anew after ${past.replacements} replacements`);
     endReplaced();
     for (const close of this.#closers.splice(0).reverse()) await close();

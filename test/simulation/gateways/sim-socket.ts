@@ -1,5 +1,5 @@
 import { Duplex } from 'node:stream';
-import { Lane } from '../../../server/testing/client-connection.ts';
+import { OneWayChannel } from '../../../server/testing/client-connection.ts';
 import type { SimTime } from '../../../server/testing/sim-time.ts';
 
 export interface PathOptions {
@@ -15,12 +15,12 @@ const end = Symbol('end');
 export class SimSocket extends Duplex {
   bytesRead = 0;
   bytesWritten = 0;
-  readonly #lane: Lane<Buffer | typeof end>;
+  readonly #lane: OneWayChannel<Buffer | typeof end>;
   #other: SimSocket = this;
 
   private constructor(time: SimTime, path: PathOptions) {
     super({ allowHalfOpen: false });
-    this.#lane = new Lane(time, { ...path, deliver: (item) => this.#other.#receive(item) });
+    this.#lane = new OneWayChannel(time, { ...path, deliver: (item) => this.#other.#receive(item) });
   }
 
   /** Returns the two ends of a connection. */

@@ -6,7 +6,7 @@ import type { PlantedBug } from './planted-bug.ts';
 import { raftBugs } from './raft-bugs.ts';
 import { readBugs } from './read-bugs.ts';
 import { rebootBugs } from './reboot-bugs.ts';
-import { slipBugs } from './slip-bugs.ts';
+import { splitBrainBugs } from './slip-bugs.ts';
 import { stateBugs } from './state-bugs.ts';
 import { storageBugs } from './storage-bugs.ts';
 import { watchBugs } from './watch-bugs.ts';
@@ -14,7 +14,7 @@ import { watchBugs } from './watch-bugs.ts';
 const planted: readonly PlantedBug[] = [
   ...raftBugs,
   ...membershipBugs,
-  ...slipBugs,
+  ...splitBrainBugs,
   ...readBugs,
   ...storageBugs,
   ...stateBugs,

@@ -1,6 +1,6 @@
 import type { PlantedBug } from './planted-bug.ts';
 
-export const slipBugs: readonly PlantedBug[] = [
+export const splitBrainBugs: readonly PlantedBug[] = [
   {
     name: 'wiped-founder-serves',
     edits: [

@@ -14,7 +14,7 @@ const writeEveryMs = 400;
 const waitMsMax = 90_000;
 
 /** Returns how often each mistake was made. @throws Error with the latest events. */
-export function makeSlips(seed: number): Promise<Record<string, number>> {
+export function makeMistakes(seed: number): Promise<Record<string, number>> {
   return new Operator(seed).run();
 }
 
@@ -25,11 +25,11 @@ class Operator {
   readonly #lines: string[] = [];
   readonly #backups: Image[] = [];
 
-  readonly #slips: Readonly<Record<string, (host: ServiceHost) => Promise<void>>> = {
-    'a member was wiped': (host) => this.#slipWith(host, undefined),
+  readonly #mistakes: Readonly<Record<string, (host: ServiceHost) => Promise<void>>> = {
+    'a member was wiped': (host) => this.#mistakeWith(host, undefined),
     'one member was restored': (host) =>
-      this.#slipWith(host, this.#site.random.pick(this.#backups)),
-    'one member was recovered': (host) => this.#slipWith(host, imageOf(host)),
+      this.#mistakeWith(host, this.#site.random.pick(this.#backups)),
+    'one member was recovered': (host) => this.#mistakeWith(host, imageOf(host)),
     'old members returned after a restore': (host) =>
       this.#beginAnew(host, this.#site.random.pick(this.#backups)),
     'old members returned after a recovery': (host) => this.#beginAnew(host, imageOf(host)),
@@ -57,7 +57,7 @@ class Operator {
 
   async run(): Promise<Record<string, number>> {
     const { random, trace } = this.#site;
-    const counts = Object.fromEntries(Object.keys(this.#slips).map((name) => [name, 0]));
+    const counts = Object.fromEntries(Object.keys(this.#mistakes).map((name) => [name, 0]));
     for (const host of this.#hosts) host.start();
     this.#keepWriting();
     await this.#repair();
@@ -65,11 +65,11 @@ class Operator {
       const host = random.pick(this.#hosts);
       this.#backups.push({ ...imageOf(host), index: 1, term: 1 });
       await this.#wait(2 * writeEveryMs);
-      const [name, slip] = random.pick(Object.entries(this.#slips));
+      const [name, mistake] = random.pick(Object.entries(this.#mistakes));
       // The same repair must work a second time.
       for (let times = random.pick([1, 1, 2]); times > 0; times--) {
         trace(`${name}: ${host.name}`);
-        await slip(host);
+        await mistake(host);
         await this.#repair();
         counts[name] = (counts[name] ?? 0) + 1;
       }
@@ -78,7 +78,7 @@ class Operator {
   }
 
   /** Starts one member empty or from an image, while the others work. */
-  async #slipWith(host: ServiceHost, image: Image | undefined): Promise<void> {
+  async #mistakeWith(host: ServiceHost, image: Image | undefined): Promise<void> {
     host.kill();
     if (image === undefined) host.wipe();
     else await this.#finish(host.beginFrom(image));

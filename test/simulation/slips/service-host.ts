@@ -1,5 +1,5 @@
 import { promisify } from 'node:util';
-import { NewClusterState, recordsOf, soleIds } from '../../../server/src/backup/new-cluster.ts';
+import { NewClusterState, recordsOf, singleMemberIds } from '../../../server/src/backup/new-cluster.ts';
 import { makeMember } from '../../../server/src/backup/restore.ts';
 import { type MemberConfig, resolveConfig } from '../../../server/src/config/config.ts';
 import type { Random } from '../../../server/src/core/base/random.ts';
@@ -10,7 +10,7 @@ import { memberOptions } from '../../../server/src/start/member-options.ts';
 import {
   addressesKnownTo,
   openOwnData,
-  prepareSuccessor,
+  prepareReplacement,
 } from '../../../server/src/start/succession.ts';
 import { SimDisk } from '../../../server/testing/sim-disk.ts';
 import type { SimNetwork } from '../../../server/testing/sim-network.ts';
@@ -108,7 +108,7 @@ export class ServiceHost {
     member.start();
     const error = await failure;
     await promisify((done: () => void) => member.close(done))();
-    await prepareSuccessor(error, this.#config, host, addressesKnownTo(member));
+    await prepareReplacement(error, this.#config, host, addressesKnownTo(member));
     throw error;
   }
 
@@ -126,7 +126,7 @@ export class ServiceHost {
   /** Makes this host the only member of a new cluster, as a restore and a recovery do. */
   beginFrom({ clusterId: former, chunks, index, term }: Image): Promise<void> {
     const directoryId = String(this.#site.random.next());
-    const { clusterId, memberIds } = soleIds(this, former, directoryId);
+    const { clusterId, memberIds } = singleMemberIds(this, former, directoryId);
     const state = new NewClusterState(recordsOf([this], memberIds), {
       clusterId: former,
       keepsReplies: false,

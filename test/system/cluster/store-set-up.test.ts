@@ -28,13 +28,13 @@ import { lockstep } from '../../support/command.ts';
 import { write } from '../../support/installed-package.ts';
 import { freePortRun } from '../../support/ports.ts';
 import { until } from '../../support/processes.ts';
-import { assertRefused, filesOf, SetUpHost } from '../support/set-up-host.ts';
+import { assertRefused, filesOf, SetupHost } from '../support/set-up-host.ts';
 
-type Host = SetUpHost & { readonly address: string };
+type Host = SetupHost & { readonly address: string };
 
 async function newHost(t: TestContext, address?: string): Promise<Host> {
   const own = address ?? `127.0.0.1:${await freePortRun(2)}`;
-  return Object.assign(new SetUpHost(t, `host-${own.split(':')[1]}`), { address: own });
+  return Object.assign(new SetupHost(t, `host-${own.split(':')[1]}`), { address: own });
 }
 
 async function firstHost(t: TestContext): Promise<Host> {
@@ -315,7 +315,7 @@ describe("store setup", { concurrency: 2 }, () => {
     const { invitation, notes } = await a.invite(b.address);
     assert.match(String(notes), /revoked the unused invitation/);
     const decoded = decodeInvitation(invitation) ?? assert.fail('no invitation');
-    const slips: [string, RegExp][] = [
+    const mistakes: [string, RegExp][] = [
       [
         wrong,
         /was revoked or replaced.*get a new invitation with "lockstep member invite ADDRESS"/,
@@ -327,7 +327,7 @@ describe("store setup", { concurrency: 2 }, () => {
       [invitation.slice(0, -9), /truncated or corrupt/],
       ['', /no invitation was provided/],
     ];
-    for (const [text, message] of slips) await assertRefused(b, () => b.memberJoin(text), message);
+    for (const [text, message] of mistakes) await assertRefused(b, () => b.memberJoin(text), message);
     await assertRefused(
       other,
       () => other.memberJoin(invitation),

@@ -122,7 +122,7 @@ const laws: Record<string, Law> = {
       sample.document,
       fc.boolean(),
       fc.constantFrom('copy', 'rename'),
-      async (source, other, isPart, verb) => {
+      async (source, other, isPart, command) => {
         const prefix = folders.fresh();
         const [from, to] = [`${prefix}web`, `${prefix}db`];
         const target = { own: other };
@@ -135,7 +135,7 @@ const laws: Record<string, Law> = {
         await folders.client.put(`${from}/held`, '1', { lease });
         await folders.client.put(`${from}-eu/a`, '1');
         const before = await folders.revisions(prefix);
-        await folders.succeed(verb, from, to, '--yes');
+        await folders.succeed(command, from, to, '--yes');
         assert.deepEqual(await folders.document(to), { ...target, ...source });
         const changed = changedKeys(before, await folders.revisions(prefix));
         assert.deepEqual(

@@ -27,7 +27,7 @@ interface Store {
   run(user: User, words: readonly string[], file?: unknown): Promise<Outcome>;
 }
 
-const lacking = { root: 'nothing', part: 'read', reader: 'readwrite' };
+const missingPermission = { root: 'nothing', part: 'read', reader: 'readwrite' };
 const users = ['root', 'part', 'reader'] as const;
 
 async function withUsers(t: TestContext, address: string): Promise<Store> {
@@ -90,9 +90,9 @@ async function play(
     const before = await revisions();
     const outcome = await run(step.user, [...words, '--output=json'], file);
     const isUndo = words[0] === 'revert';
-    const isInDoubt =
-      !isUndo && outcome.stderr.includes(`ROLE ${lacking[step.user]} m/.lockstep-document`);
-    if (section === undefined || isInDoubt) {
+    const isUncertain =
+      !isUndo && outcome.stderr.includes(`ROLE ${missingPermission[step.user]} m/.lockstep-document`);
+    if (section === undefined || isUncertain) {
       assert.match(outcome.stderr, /nothing was written/);
       assert.deepEqual([outcome.exitCode, await revisions()], [1, before]);
       continue;

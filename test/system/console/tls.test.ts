@@ -12,14 +12,14 @@ import { freePortRun } from '../../support/ports.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 import { blocksOf } from '../manual/blocks.ts';
 import { logIn } from '../support/console-page.ts';
-import { SetUpHost } from '../support/set-up-host.ts';
+import { SetupHost } from '../support/set-up-host.ts';
 
 const noCertutil = !existsSync('/usr/bin/certutil') && "install Debian's package libnss3-tools";
 
 test('the production guide opens the console without a certificate warning, directly and through a tunnel', {
   skip: noBrowser || noCertutil,
 }, async (t) => {
-  const [host, port, home] = [new SetUpHost(t, 'a'), await freePortRun(2), temporaryDirectory()];
+  const [host, port, home] = [new SetupHost(t, 'a'), await freePortRun(2), temporaryDirectory()];
   const [url] = /https:\S+/.exec(String((await host.memberInit(`127.0.0.2:${port}`)).text)) ?? [];
   const tunnel = createServer((socket) =>
     pipeline(socket, connect(port, '127.0.0.2'), socket, () => {}),

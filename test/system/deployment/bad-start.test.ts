@@ -132,14 +132,14 @@ describe('a member that cannot start prints the reason and exits with 1', {
   test('if a flag, command or setting is unknown, and suggests the closest valid name', async () => {
     const config = join(temporaryDirectory(), 'lockstep.yaml');
     writeFileSync(config, `data_dir: ${dirname(config)}\n`);
-    const [flag, verb, setting, value] = await Promise.all([
+    const [flag, command, setting, value] = await Promise.all([
       refusal(['serve', '--data-dri', 'x']),
       refusal(['serv']),
       refusal(['serve', '--config', config]),
       refusal(['serve', '--wal-segment-bytes', '65537']),
     ]);
     assert.match(flag, /unknown option .*--data-dri.*\n.*--data-dir/);
-    assert.match(verb, /unknown command 'serv'[\s\S]*serve/);
+    assert.match(command, /unknown command 'serv'[\s\S]*serve/);
     assert.match(setting, /lockstep\.yaml is invalid: there is no setting "data_dir"/);
     assert.match(setting, /did you mean "data-dir"\?/);
     assert.match(value, /--wal-segment-bytes must be a multiple of 8/);

@@ -33,7 +33,7 @@ const holderCount = 3;
 /** How many revisions a compaction keeps. The small value compacts revisions that slow watchers still need. */
 const compactionDistances = [800, 800, 800, 30];
 /** The clients count as resumed once this many new writes are acknowledged. */
-const writesToGoOn = 10;
+const writesToResume = 10;
 
 interface Caller {
   readonly name: string;
@@ -109,7 +109,7 @@ export class Load<Servers extends Deployment = Deployment> implements Scene<Serv
   }
 
   /** Resolves when writes that began after this call were acknowledged. */
-  async clientsGoOn(writes = writesToGoOn): Promise<void> {
+  async clientsGoOn(writes = writesToResume): Promise<void> {
     const since = performance.now();
     const hasEnough = (): boolean => this.#writesSince(since).length >= writes;
     await until(`the clients make ${writes} more writes`, hasEnough, this.deployment);

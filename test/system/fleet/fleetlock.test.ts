@@ -267,9 +267,9 @@ describe('the FleetLock server of "lockstep reboot serve"', () => {
   });
 
   test('"lockstep reboot fleetlock" reports the result in its exit code', async () => {
-    const ask = (verb: string, id: string, ...more: string[]) =>
+    const ask = (command: string, id: string, ...more: string[]) =>
       lockstep([
-        ...['reboot', 'fleetlock', verb, '--url', `${server.base}/`, '--id', id],
+        ...['reboot', 'fleetlock', command, '--url', `${server.base}/`, '--id', id],
         ...(more.includes('--group') ? more : ['--group', 'db', ...more]),
       ]);
     assert.equal((await ask('lock', 'job-1')).code, 0);

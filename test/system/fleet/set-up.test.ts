@@ -18,7 +18,7 @@ import { write } from '../../support/installed-package.ts';
 import { freePortRun } from '../../support/ports.ts';
 import { until } from '../../support/processes.ts';
 import { startCluster } from '../../support/real-cluster.ts';
-import { assertRefused, filesOf, SetUpHost } from '../support/set-up-host.ts';
+import { assertRefused, filesOf, SetupHost } from '../support/set-up-host.ts';
 
 /** Serves as the webhook, and as the service of the hosts. */
 async function startWeb(t: TestContext) {
@@ -35,7 +35,7 @@ async function startWeb(t: TestContext) {
 }
 
 /** Runs a command with the login that a host has got. */
-async function on(host: SetUpHost, ...words: string[]) {
+async function on(host: SetupHost, ...words: string[]) {
   const { exitCode, stdout, stderr } = await lockstep(words, {
     env: localAccess(host.paths)?.variables ?? {},
   });
@@ -43,7 +43,7 @@ async function on(host: SetUpHost, ...words: string[]) {
 }
 
 async function startFleet(t: TestContext) {
-  const [web, first] = [await startWeb(t), new SetUpHost(t, 'web-1')];
+  const [web, first] = [await startWeb(t), new SetupHost(t, 'web-1')];
   const port = await freePortRun(2);
   const options = { notify: `${web.url}/hook`, address: `127.0.0.1:${port}` };
   const { token } = await first.init(options);
@@ -73,7 +73,7 @@ describe("fleet setup", { concurrency: 3 }, () => {
 
   test('a host joins, and its agent sends messages but cannot change policies or other keys', async (t) => {
     const { web, first, token } = await startFleet(t);
-    const host = new SetUpHost(t, 'web-2');
+    const host = new SetupHost(t, 'web-2');
     const { json } = await host.join('-', host.pretence, `${token}\n`);
     assert.match(JSON.stringify(json), /"isUp":true,"isChanged":true/);
     assert.match(readFileSync(host.paths.agent, 'utf8'), /--group web --no-store-commands/);
@@ -104,7 +104,7 @@ describe("fleet setup", { concurrency: 3 }, () => {
     assert.ok(
       String((await first.init({})).text).includes(`echo ${token} | lockstep reboot join - `),
     );
-    const host = new SetUpHost(t, 'web-2');
+    const host = new SetupHost(t, 'web-2');
     await host.join(token, host.pretence);
     const other = { ...options, address: `127.0.0.1:${await freePortRun(2)}` };
     await assertRefused(host, () => host.init(other), /belongs to the fleet at 127/);
@@ -120,7 +120,7 @@ describe("fleet setup", { concurrency: 3 }, () => {
       RegExp(`option redispatch.*bind 127.0.0.1:${ports},.*show-legends`),
     );
     assert.match(String(warnings), RegExp(`cannot read ${page}: connect ECONNREFUSED`));
-    const host = new SetUpHost(t, 'web-2');
+    const host = new SetupHost(t, 'web-2');
     const serves = [...host.pretence, '--serves', `${web.url}/health`];
     const { text } = await host.join(token, [...serves, '--agent-check', `${ports + 1}`]);
     assert.match(String(text), /web-2 is not up yet \(cannot read .*listen statistics/);
@@ -138,7 +138,7 @@ describe("fleet setup", { concurrency: 3 }, () => {
 
   test('a second join changes nothing, and keeps the options when the token is replaced', async (t) => {
     const { web, first, token } = await startFleet(t);
-    const host = new SetUpHost(t, 'web-2');
+    const host = new SetupHost(t, 'web-2');
     const serves = ['--serves', `${web.url}/health`, '--agent-check', `${await freePortRun(1)}`];
     const { text } = await host.join(token, [...host.pretence, ...serves]);
     assert.match(String(text), /web-2 is up.*cannot reboot yet.*agent-check agent-port/);
@@ -164,13 +164,13 @@ describe("fleet setup", { concurrency: 3 }, () => {
 
   test("a mistake in join prints the next step", async (t) => {
     const { web, first, token } = await startFleet(t);
-    const host = new SetUpHost(t, 'web-2');
+    const host = new SetupHost(t, 'web-2');
     const withOptions =
       (...words: string[]) =>
       () =>
         host.join(token, [...host.pretence, ...words]);
     const serves = ['--serves', `${web.url}/health`];
-    const slips: [() => Promise<unknown>, RegExp][] = [
+    const mistakes: [() => Promise<unknown>, RegExp][] = [
       [
         () => host.join(token.slice(0, -9)),
         /the token is truncated or corrupt; to print the token, rerun/,
@@ -186,7 +186,7 @@ describe("fleet setup", { concurrency: 3 }, () => {
         /cannot read this host's secret|failed to start/,
       ],
     ];
-    for (const [attempt, message] of slips) await assertRefused(host, attempt, message);
+    for (const [attempt, message] of mistakes) await assertRefused(host, attempt, message);
     assert.match((await on(first, 'reboot', 'status')).output, /the fleet: 0 hosts/);
     host.isRoot = false;
     await assertRefused(host, withOptions(), /run it as root/);
@@ -195,7 +195,7 @@ describe("fleet setup", { concurrency: 3 }, () => {
     await assertRefused(host, withOptions(), /contains settings that were not written by join/);
     rmSync(host.paths.agent);
     await withOptions()();
-    const clone = new SetUpHost(t, 'web-2');
+    const clone = new SetupHost(t, 'web-2');
     await assertRefused(
       clone,
       () => clone.join(token, clone.pretence),
@@ -210,17 +210,17 @@ describe("fleet setup", { concurrency: 3 }, () => {
   });
 
   test("a mistake in init prints the next step, and a dry run changes nothing", async (t) => {
-    const [web, host] = [await startWeb(t), new SetUpHost(t, 'web-1')];
+    const [web, host] = [await startWeb(t), new SetupHost(t, 'web-1')];
     const options = { notify: `${web.url}/hook`, address: `127.0.0.1:${await freePortRun(2)}` };
-    const slips: [object, RegExp][] = [
+    const mistakes: [object, RegExp][] = [
       [{ notify: undefined }, /missing --notify/],
       [{ notify: `${web.url}/hok` }, /did not accept a test message \(status 404\)/],
       [{ address: `127.0.0.1:${web.port}` }, /port \d+ is in use by another program/],
       [{ address: '192.0.2.1' }, /is not one of this host's addresses/],
       [{ address: 'https://a' }, /must be the host's IP address or hostname/],
     ];
-    for (const [slip, message] of slips)
-      await assertRefused(host, () => host.init({ ...options, ...slip }), message);
+    for (const [mistake, message] of mistakes)
+      await assertRefused(host, () => host.init({ ...options, ...mistake }), message);
     const { text } = await host.init({ ...options, dryRun: true });
     assert.match(String(text), /would write:.*member\.yaml.*join-token/);
     assert.deepEqual([filesOf(host), web.texts], [{}, []]);
@@ -246,7 +246,7 @@ describe("fleet setup", { concurrency: 3 }, () => {
     await lockstep(['reboot', 'groups', 'set', 'web', '--limit', '2', '--soak', '1s'], { env });
     await lockstep(['auth', 'enable'], { env });
     const root = { ...env, LOCKSTEP_USER: 'root:secret' };
-    const [admin, other] = [new SetUpHost(t, 'a'), new SetUpHost(t, 'b')];
+    const [admin, other] = [new SetupHost(t, 'a'), new SetupHost(t, 'b')];
     const { token } = await admin.init({ notify: `${web.url}/hook` }, root);
     assert.deepEqual([Object.keys(filesOf(admin)), admin.services.size], [['join-token'], 0]);
     await assertRefused(other, () => other.init({}, root), /because init ran on another host/);
@@ -296,7 +296,7 @@ describe("fleet setup", { concurrency: 3 }, () => {
   test('member init and invite follow init, and the token then names all members', async (t) => {
     const { first, options } = await startFleet(t);
     assert.deepEqual(((await first.memberInit(options.address)).json as { files: [] }).files, []);
-    const [second, address] = [new SetUpHost(t, 'b'), `127.0.0.1:${await freePortRun(2)}`];
+    const [second, address] = [new SetupHost(t, 'b'), `127.0.0.1:${await freePortRun(2)}`];
     await second.memberJoin((await first.invite(address)).invitation);
     // The shell has read the file of the administrator.
     const env = { ...localAccess(first.paths)?.variables };

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { statusLines } from '../../../cli/src/reboots/status/status-lines.ts';
 import { fleetConcerns } from '../../../console/src/reboots/fleet-concerns.ts';
-import { pictureOf } from '../../../console/src/reboots/fleet-picture.ts';
+import { viewModelOf } from '../../../console/src/reboots/fleet-picture.ts';
 import { startFleet } from '../../../recipes/reboot-coordinator/test/support/fleet.ts';
 
 const file = new URL('troubles.txt', import.meta.url);
@@ -96,7 +96,7 @@ async function told(t, happen): Promise<string[]> {
     ...statusLines(status, { colours, shownMax: 10 })
       .filter(Boolean)
       .map((line) => `status:  ${line}`),
-    ...fleetConcerns(pictureOf(status)).map(({ title, detail }) => `console: ${title}. ${detail}`),
+    ...fleetConcerns(viewModelOf(status)).map(({ title, detail }) => `console: ${title}. ${detail}`),
     ...[...messages.values()].map((text) => `webhook: ${text}`),
   ];
   return lines.map((line) =>

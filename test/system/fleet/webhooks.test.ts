@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { httpPost } from '../../../recipes/reboot-coordinator/src/node/server/webhook-post.ts';
 import { startLockstep } from '../../support/command.ts';
-import { CommandedMember } from '../../support/commanded-member.ts';
+import { MemberWithCli } from '../../support/commanded-member.ts';
 import { temporaryDirectory, until } from '../../support/processes.ts';
 
 async function startReceiver(t) {
@@ -20,7 +20,7 @@ async function startReceiver(t) {
 }
 
 describe('webhooks', () => {
-  const member = new CommandedMember();
+  const member = new MemberWithCli();
   const status = async () => String((await member.at('reboot', 'status')).stdout);
 
   test("fleet set tests a new or failing webhook, and status names one that rejects messages", async (t) => {

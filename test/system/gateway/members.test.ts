@@ -23,9 +23,9 @@ test('a gateway starts before a cluster with authentication, and serves its user
   await root.put('a', '1');
   assert.equal((await root.get('a'))?.value, '1');
   assert.equal((await new Members(root).list()).length, 1);
-  const stranger = new Client({ endpoints });
-  t.after(() => stranger.close({ drainMs: 0 }));
-  await assert.rejects(stranger.get('a'), { code: 'user_name_empty' });
+  const anonymous = new Client({ endpoints });
+  t.after(() => anonymous.close({ drainMs: 0 }));
+  await assert.rejects(anonymous.get('a'), { code: 'user_name_empty' });
 });
 
 test('a gateway transfers the leadership, and reports members that do not answer', async (t) => {

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { write } from '../../support/installed-package.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 import { codeOf } from '../manual/blocks.ts';
-import { SetUpHost } from '../support/set-up-host.ts';
+import { SetupHost } from '../support/set-up-host.ts';
 import type { Fleet } from './fleet.ts';
 import { endpoint, statisticsPage } from './manual.ts';
 import { outside } from './network.ts';
@@ -46,7 +46,7 @@ export async function setUpWithOutsideStore(
 ): Promise<void> {
   await startWebhook(fleet);
   // The member ends with the process of the scenario.
-  const host = new SetUpHost({ after: () => {} }, 'store');
+  const host = new SetupHost({ after: () => {} }, 'store');
   const { text = [] } = await host.init({ notify: webhook, address: endpoint, balancer });
   fleet.useStore({
     LOCKSTEP_ENDPOINTS: endpoint,

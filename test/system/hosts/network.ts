@@ -57,8 +57,8 @@ export async function dropPackets(
   address: string,
   selector: string,
 ): Promise<() => Promise<unknown>> {
-  const rule = (verb: string) =>
-    ip(`-netns ${namespaces.get(address)} rule ${verb} ipproto tcp ${selector} blackhole`);
+  const rule = (command: string) =>
+    ip(`-netns ${namespaces.get(address)} rule ${command} ipproto tcp ${selector} blackhole`);
   await rule('add');
   return () => rule('delete');
 }

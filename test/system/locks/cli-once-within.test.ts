@@ -9,11 +9,11 @@ import { Election } from '@lockstep/election';
 import { CommandRuns } from '@lockstep/election/internal';
 import { Mutex } from '@lockstep/locks';
 import { type Running, startLockstep } from '../../support/command.ts';
-import { CommandedMember } from '../../support/commanded-member.ts';
+import { MemberWithCli } from '../../support/commanded-member.ts';
 import { TcpProxy } from '../../support/tcp-proxy.ts';
 
 describe('a command under cron', () => {
-  const member = new CommandedMember();
+  const member = new MemberWithCli();
 
   test('lock --once-within records the result of a stopped command after a stall of the store', async (t) => {
     const name = 'nightly';
@@ -108,7 +108,7 @@ describe('a command under cron', () => {
 });
 
 describe('a waiting command', () => {
-  const member = new CommandedMember();
+  const member = new MemberWithCli();
 
   test('outlasts a role that is missing for a while', async (t) => {
     const open = new Auth(member.client);

@@ -33,8 +33,8 @@ const running = service(`await ${mutex}.run(work);`);
 
 /** A background child ignores Ctrl-C, and `timeout` leaves the process group. */
 const family = `(${shellWork}) & timeout 600 sh -c '${shellWork}' & ${shellWork}`;
-const wrapper = (name: string, script = family, verb = ['lock', name]) => [
-  ...[builtCommand, ...verb, `--ttl=${longTtl}`, '--grace=200ms'],
+const wrapper = (name: string, script = family, command = ['lock', name]) => [
+  ...[builtCommand, ...command, `--ttl=${longTtl}`, '--grace=200ms'],
   ...['--', 'sh', '-c', script],
 ];
 

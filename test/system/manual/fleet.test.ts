@@ -11,7 +11,7 @@ import { lockstep } from '../../support/command.ts';
 import { write } from '../../support/installed-package.ts';
 import { freePortRun } from '../../support/ports.ts';
 import { http, until } from '../../support/processes.ts';
-import { SetUpHost } from '../support/set-up-host.ts';
+import { SetupHost } from '../support/set-up-host.ts';
 import { codeOf } from './blocks.ts';
 import { assertShown, isShown, linesOf } from './output.ts';
 import { Running } from './shell.ts';
@@ -34,7 +34,7 @@ test('the first page on reboots leads to a fleet, and shows what its commands pr
   const servers = await Promise.all(
     ['web-1', 'web-2'].map(async (name, at) => ({
       name,
-      host: new SetUpHost(t, name),
+      host: new SetupHost(t, name),
       service: await startWeb(t),
       agentPort: port + 4 + at,
     })),

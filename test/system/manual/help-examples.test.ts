@@ -143,46 +143,46 @@ describe('the examples of the help texts', () => {
 
   test('all run without an error', async () => {
     const shown = await examples();
-    const withNone = [...shown].filter(([, lines]) => lines.length === 0).map(([verb]) => verb);
+    const withNone = [...shown].filter(([, lines]) => lines.length === 0).map(([command]) => command);
     assert.deepEqual(withNone, [], 'every command has an example');
     assert.ok(shown.size > 20, [...shown.keys()].join(', '));
     const typed = new Set<string>();
-    const typeAll = async (verbs: readonly string[]): Promise<void> => {
-      for (const [verb, line] of verbs.flatMap((one) =>
+    const typeAll = async (commands: readonly string[]): Promise<void> => {
+      for (const [command, line] of commands.flatMap((one) =>
         [...(fixtures[one] ?? []), ...shown.get(one)].map((line) => [one, line] as const),
       )) {
         // Some examples belong to several commands.
-        if (typed.has(line) || changeTheMachine.includes(verb)) continue;
+        if (typed.has(line) || changeTheMachine.includes(command)) continue;
         typed.add(line);
-        await type(verb, line);
+        await type(command, line);
       }
     };
     // These examples need no keys of other examples, so they run in parallel with the rest.
     const apart = ['serve', 'dev', 'completion', 'help'];
-    const others = [...shown.keys()].filter((verb) => !apart.includes(verb) && verb !== 'erase');
+    const others = [...shown.keys()].filter((command) => !apart.includes(command) && command !== 'erase');
     // Erasing compacts the store, and other examples name early revisions.
     await Promise.all([typeAll(apart), typeAll([...others, 'erase'])]);
   });
 
   /** Runs a line without shell syntax in this process, which is ten times as fast. */
-  async function run(verb: string, line: string): Promise<void> {
+  async function run(command: string, line: string): Promise<void> {
     const words = [...line.matchAll(/'([^']*)'|(\S+)/g)].map(([, quoted, bare]) => quoted ?? bare);
     const args = words.slice(1).map((word) => word ?? '');
     const env = { LOCKSTEP_ENDPOINTS: endpoints.join(',') };
     const { exitCode, stderr } = await lockstep(args, { env });
     // No example starts the learner that `member promote` names.
-    if (verb === 'member promote') return assert.match(stderr, /unknown member "d"/);
+    if (command === 'member promote') return assert.match(stderr, /unknown member "d"/);
     // No example starts a second agent for the same host.
-    if (verb === 'reboot confirm') return assert.match(stderr, /no other machine claims to be/);
+    if (command === 'reboot confirm') return assert.match(stderr, /no other machine claims to be/);
     // No example has written a token. The setup tests cover this command.
-    if (verb === 'reboot join') return assert.match(stderr, /expected a join token .* or a file/);
+    if (command === 'reboot join') return assert.match(stderr, /expected a join token .* or a file/);
     // The cluster is younger than the time of this example.
-    if (verb === 'revert' && line.includes('--at')) {
+    if (command === 'revert' && line.includes('--at')) {
       assert.match(stderr, /^lockstep: no matching keys existed at that time.*\n$/);
       return assert.equal(exitCode, 0);
     }
     // Earlier examples have written keys outside the prefix.
-    if (verb === 'migrate' && line.includes('--to')) {
+    if (command === 'migrate' && line.includes('--to')) {
       assert.match(stderr, /^lockstep: keys outside the prefix will also lose their history.*\n$/);
       return assert.equal(exitCode, 0);
     }
@@ -190,18 +190,18 @@ describe('the examples of the help texts', () => {
     const warning = / (grant|revoke)-/.test(line)
       ? /^lockstep: authentication is not enabled.*\n/
       : '';
-    assert.deepEqual([exitCode, stderr.replace(warning, '')], [0, ''], `${verb}: ${line}`);
+    assert.deepEqual([exitCode, stderr.replace(warning, '')], [0, ''], `${command}: ${line}`);
   }
 
-  async function type(verb: string, example: string): Promise<void> {
+  async function type(command: string, example: string): Promise<void> {
     // Earlier examples may have deleted all keys with these prefixes.
-    if (verb === 'files') {
+    if (command === 'files') {
       for (const key of ['config/a', 'config/web/a', 'config/common/a']) {
         await http(`${endpoints[0]}`, `/v1/kv/${key}`, { method: 'PUT' });
       }
     }
     // The migration refuses a target that has keys, which earlier examples have written.
-    if (verb === 'migrate') {
+    if (command === 'migrate') {
       const env = { LOCKSTEP_ENDPOINTS: endpoints.join(',') };
       await lockstep(['del', 'app/', '--prefix'], { env });
     }
@@ -211,7 +211,7 @@ describe('the examples of the help texts', () => {
     const startedOutput = longRunning.find(([pattern]) => pattern.test(shown))?.[1];
     // Relative paths need the shell's working directory.
     const isPlain = /^lockstep (?!.* import )[\w /',.:-]+$/.test(shown);
-    if (startedOutput === undefined && isPlain) return run(verb, shown);
+    if (startedOutput === undefined && isPlain) return run(command, shown);
     // The default ports may be in use on this machine.
     const port = await freePortRun(10);
     const line = shown
@@ -238,7 +238,7 @@ describe('the examples of the help texts', () => {
     const exit = new Promise<string>((resolve) => {
       child.once('close', (code, signal) => resolve(`${code ?? signal}`));
     });
-    const describe = () => `${verb}: ${at}\n${output}`;
+    const describe = () => `${command}: ${at}\n${output}`;
     if (startedOutput !== undefined) {
       const [first = ''] = endpoints;
       let changes = 0;

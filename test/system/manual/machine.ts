@@ -4,7 +4,7 @@ import type { TestContext } from 'node:test';
 import { memberUnit } from '../../../cli/src/set-up/machine.ts';
 import { read, root } from '../../lint/sources.ts';
 import { lockstepScript } from '../../support/built-command.ts';
-import { SetUpHost } from '../support/set-up-host.ts';
+import { SetupHost } from '../support/set-up-host.ts';
 import { Running } from './shell.ts';
 
 /** The only real programs on the path of a machine, so that a page cannot change the host of the test. */
@@ -42,7 +42,7 @@ export class Machine {
   readonly #t: TestContext;
   readonly #firstPort: number;
   /** Runs the service, and the commands that set it up: they would write to the real /etc. */
-  readonly host: SetUpHost;
+  readonly host: SetupHost;
   readonly address: string;
 
   /** @param address the address in the page. */
@@ -50,7 +50,7 @@ export class Machine {
     this.#t = t;
     this.#firstPort = firstPort;
     this.folder = join(network, this.translate(address));
-    this.host = new SetUpHost(t, address, this.folder);
+    this.host = new SetupHost(t, address, this.folder);
     this.address = address;
     for (const folder of ['bin', 'etc/cron.d', 'var/lib', 'usr/share/lockstep']) {
       mkdirSync(join(this.folder, folder), { recursive: true });

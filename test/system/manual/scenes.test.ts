@@ -195,12 +195,12 @@ describe('the manual', { concurrency: 2 }, () => {
   scene(
     'lets the user of a subfolder read the types of the document',
     ['docs/extras/documents.md: Permissions for subfolders'],
-    async (shell, rights) => {
+    async (shell, permissions) => {
       await shell.serve();
       await shell.run(`echo '{"db": {"pin": "1234"}}' | lockstep import - app/ --format json --yes
         lockstep role add db; lockstep role grant-permission db readwrite app/db/ --prefix
         lockstep user add ada:secret; lockstep user grant-role ada db
-        ${commandsOf(rights)[0].replace('ROLE', 'db')}
+        ${commandsOf(permissions)[0].replace('ROLE', 'db')}
         lockstep user add root:secret; lockstep auth enable`);
       const exported = await shell.run('lockstep export app/db/ --user ada:secret');
       assert.deepEqual(JSON.parse(exported), { pin: '1234' });
@@ -253,9 +253,9 @@ describe('the manual', { concurrency: 2 }, () => {
         LOCKSTEP_USER: 'root:secret',
       };
       const [add, grant, get = ''] = commandsOf(identity);
-      const rights =
+      const permissions =
         'lockstep role add ops; lockstep role grant-permission ops readwrite config/ --prefix';
-      await shell.run(`lockstep user add root:secret; ${rights}; lockstep put config/a 1`, root);
+      await shell.run(`lockstep user add root:secret; ${permissions}; lockstep put config/a 1`, root);
       await shell.run(`lockstep auth enable; ${add}; ${grant}`, root);
       assert.equal(await shell.run(get), 'config/a\n1\n');
     },

@@ -8,7 +8,7 @@ import type {
   WatchCreateRequest,
   WatchRequestSchema,
 } from '../../../server/src/etcd/gen/rpc_pb.ts';
-import { rangeOfPrefix, Side } from '../../../server/src/etcd/migration/side.ts';
+import { rangeOfPrefix, ClusterClient } from '../../../server/src/etcd/migration/side.ts';
 import { TargetGuard } from '../../../server/src/etcd/migration/target-guard.ts';
 import { WatchFeed } from '../../../server/src/etcd/migration/watch-feed.ts';
 import {
@@ -28,7 +28,7 @@ test('a migration moves its watch to another endpoint if a member has no leader'
   const endpoints = [apis.address, proxy.address];
   const asked = new EtcdClient({ endpoints, callTimeoutMs: 5_000 });
   const { signal } = new AbortController();
-  const feed = new WatchFeed(new Side('source', asked, { signal, tell: () => {} }), range, 0);
+  const feed = new WatchFeed(new ClusterClient('source', asked, { signal, tell: () => {} }), range, 0);
   t.after(() => {
     feed.close();
     asked.close();
@@ -51,7 +51,7 @@ test('a migration watches from an existing revision and ignores the changes of t
   const { signal } = new AbortController();
   const send = t.mock.method(EtcdStream.prototype, 'send');
   const guard = new TargetGuard(
-    new Side('target', asked, { signal, tell: () => {} }),
+    new ClusterClient('target', asked, { signal, tell: () => {} }),
     range,
     header.revision,
   );
@@ -74,7 +74,7 @@ test('a lease revocation by the migration does not hide a write of another clien
   const { client, proxy } = await MigrationSide.start(t);
   const asked = new EtcdClient({ endpoints: [proxy.address], callTimeoutMs: 5_000 });
   const { signal } = new AbortController();
-  const side = new Side('target', asked, { signal, tell: () => {} });
+  const side = new ClusterClient('target', asked, { signal, tell: () => {} });
   const guard = new TargetGuard(side, range, 0);
   t.after(async () => {
     await guard.close();

@@ -5,7 +5,7 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { after, before, describe, test } from 'node:test';
 import type { ByteString } from '@lockstep/client/protocol';
-import { described } from '../../../server/src/api/metrics/page.ts';
+import { metricDescriptions } from '../../../server/src/api/metrics/page.ts';
 import { write } from '../../../server/test/support/store-requests.ts';
 import { MeasuredHost } from '../../simulation/measured-host.ts';
 import type { SimHost } from '../../simulation/sim-host.ts';
@@ -513,7 +513,7 @@ describe('metrics of a simulated cluster', () => {
 });
 
 test('every metric has a test, and every tested metric exists', () => {
-  const names = described.map(({ name }) => name).sort();
+  const names = metricDescriptions.map(({ name }) => name).sort();
   assert.deepEqual([...covered].sort(), names);
   assert.deepEqual([...seen].sort(), names, 'the metrics of real members');
 });

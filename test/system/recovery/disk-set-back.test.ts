@@ -50,11 +50,11 @@ test("a member whose data directory was rolled back gets the lost entries again,
   const { leader } = await cluster.leader();
   const [member] = cluster.others(leader);
   assert(member !== undefined);
-  const setBack = await remember(member);
+  const rollBack = await remember(member);
   await restart(member);
   for (let at = 0; at < 5; at++) await put(leader, `key-${at}`);
   await member.kill();
-  setBack();
+  rollBack();
   await restart(member);
   await cluster.caughtUp();
   const { errors } = await leader.status();
@@ -67,12 +67,12 @@ test('a member with writes that the others have lost stops, lists them, and join
   const { leader: holder } = await cluster.leader();
   const [victim, away] = cluster.others(holder);
   assert(victim !== undefined && away !== undefined);
-  const setBack = await remember(victim);
+  const rollBack = await remember(victim);
   await restart(victim);
   await away.kill();
   for (let at = 0; at < 3; at++) await put(holder, `only-${at}`);
   await Promise.all([holder.kill(), victim.kill()]);
-  setBack();
+  rollBack();
   victim.start();
   await restart(away);
 

@@ -77,12 +77,12 @@ test("a majority reports a split brain that began unnoticed, and stays ready", a
 test('--cluster checks each given endpoint, and each member once', async (t) => {
   const [one, other] = await Promise.all([startCluster(t, 1), startCluster(t, 1)]);
   const [own, foreign] = [one.member(0), other.member(0)];
-  const check = (verb: string, second: string) =>
-    lockstep([verb, '--cluster', '--endpoints', `${own.address},${second}`]);
-  for (const verb of ['health', 'status']) {
-    const alias = await check(verb, own.address.replace('127.0.0.1', 'localhost'));
+  const check = (command: string, second: string) =>
+    lockstep([command, '--cluster', '--endpoints', `${own.address},${second}`]);
+  for (const command of ['health', 'status']) {
+    const alias = await check(command, own.address.replace('127.0.0.1', 'localhost'));
     assert.deepEqual([alias.code, alias.stdout.trim().split('\n').length], [0, 1]);
-    const { stdout, stderr } = await check(verb, foreign.address);
+    const { stdout, stderr } = await check(command, foreign.address);
     assert.match(stdout + stderr, /your endpoints point to more than one cluster/);
   }
   assert.equal((await check('health', foreign.address)).code, 1);

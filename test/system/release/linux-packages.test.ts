@@ -18,7 +18,7 @@ import { fileURLToPath } from 'node:url';
 import { run, write } from '../../support/installed-package.ts';
 import { freePortRun } from '../../support/ports.ts';
 import { atExit, http, temporaryDirectory, until } from '../../support/processes.ts';
-import { assertWhole } from '../support/whole-command.ts';
+import { assertCliComplete } from '../support/whole-command.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
@@ -200,7 +200,7 @@ exit 1
   });
 
   test('the packaged command serves the console, and checks schemas and passwords', () =>
-    assertWhole(join(tree, 'usr/bin/lockstep')));
+    assertCliComplete(join(tree, 'usr/bin/lockstep')));
 
   test("the archive installs the CLI for a user, and can do so again", async () => {
     // A small program instead of the real executable saves time.

@@ -26,7 +26,7 @@ export interface HostPlan {
   readonly application: Application;
 }
 
-export class PretendedHost {
+export class FakeHost {
   readonly name: string;
   readonly #plan: HostPlan;
   readonly #directory = temporaryDirectory();

@@ -89,8 +89,8 @@ describe('web servers behind HAProxy', {
       );
       const { code, stdout } = await reboot('patched');
       assert.deepEqual([code, /needs attention/.test(stdout)], [5, !isRoutine]);
-      const wasCalledOff = messages.some(({ kind }) => kind === 'given back');
-      assert.equal(wasCalledOff, when.includes('drain'));
+      const wasCanceled = messages.some(({ kind }) => kind === 'given back');
+      assert.equal(wasCanceled, when.includes('drain'));
     });
   }
 });

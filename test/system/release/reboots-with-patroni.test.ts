@@ -8,7 +8,7 @@ import { lockstep, temporaryDirectory, until } from '../../support/processes.ts'
 import { startCluster } from '../../support/real-cluster.ts';
 import { codeOf } from '../manual/blocks.ts';
 import { noPatroni, PatroniNode } from './patroni-node.ts';
-import { PretendedHost } from './pretended-host.ts';
+import { FakeHost } from './pretended-host.ts';
 
 const section = 'docs/reboots/load-balancers.md: PostgreSQL with Patroni';
 const withinMs = 240_000;
@@ -23,7 +23,7 @@ test('databases reboot with one switchover, the primary last, and lose no row', 
   const nodes = await PatroniNode.plan(3, endpoints);
   const hosts = nodes.map(
     (node) =>
-      new PretendedHost(t, {
+      new FakeHost(t, {
         name: node.name,
         endpoints,
         section,

@@ -21,7 +21,7 @@ import {
   write,
 } from '../../support/installed-package.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
-import { assertWhole } from '../support/whole-command.ts';
+import { assertCliComplete } from '../support/whole-command.ts';
 
 const tools = fileURLToPath(new URL('toolchains/', import.meta.url));
 const modules = join(tools, 'node_modules');
@@ -187,7 +187,7 @@ test('the installed package takes at most 15 MB, and has the licences of others 
 });
 
 test('the installed command serves the console, and checks schemas and passwords', () =>
-  assertWhole(join(project, 'node_modules/.bin/lockstep')));
+  assertCliComplete(join(project, 'node_modules/.bin/lockstep')));
 
 test('the client alone takes less than 1 MB with its dependency, and renews from its thread', async (t) => {
   const body = `

@@ -13,7 +13,7 @@ import { http, temporaryDirectory, until } from '../../support/processes.ts';
 import { startCluster } from '../../support/real-cluster.ts';
 import { isListening, Server } from '../../support/server.ts';
 import { codeOf } from '../manual/blocks.ts';
-import { PretendedHost } from './pretended-host.ts';
+import { FakeHost } from './pretended-host.ts';
 
 export const withinMs = 240_000;
 const forHaproxy = 'docs/reboots/load-balancers.md: Web servers behind HAProxy';
@@ -84,7 +84,7 @@ export async function startSite(t: TestContext, plan: SitePlan = {}) {
         .replace('--serves', `${agentCheck}${options && `${options} `}$&`);
     const section = behind === 'http' ? forHttp : forHaproxy;
     const own = { endpoints, section, blocks: plan.blocks, scripts: ['balancer'], adapt };
-    return new PretendedHost(t, { name: `web-${at + 1}`, ...own, application });
+    return new FakeHost(t, { name: `web-${at + 1}`, ...own, application });
   });
   const all = { front, admin, page, ports, agentPorts };
   const balancer = await startBalancer(t, configure(configurationOf(behind, all)), front);

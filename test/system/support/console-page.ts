@@ -143,10 +143,10 @@ export async function inFolderMenu(page: Page, name: string): Promise<void> {
 }
 
 /** Confirms the open dialog, and waits until it has closed. */
-export async function confirm(page: Page, verb: string, reason?: string): Promise<void> {
+export async function confirm(page: Page, command: string, reason?: string): Promise<void> {
   const dialog = page.getByRole('dialog');
   if (reason !== undefined) await dialog.getByLabel('Reason').fill(reason);
-  await button(dialog, verb).click();
+  await button(dialog, command).click();
   await dialog.waitFor({ state: 'detached' });
 }
 

@@ -19,7 +19,7 @@ import { Program, type TestLike, temporaryDirectory } from '../../support/proces
 /** Node complains if it garbage-collects the open file of a command that never resumes. */
 const interrupted: unknown[] = [];
 
-export class SetUpHost implements Machine {
+export class SetupHost implements Machine {
   readonly root: string;
   readonly paths: Paths;
   readonly hasSystemd = true;
@@ -97,8 +97,8 @@ export class SetUpHost implements Machine {
     });
   }
 
-  async run(program: string, verb = '', ...words: string[]): Promise<string> {
-    if (this.#interruption !== undefined && [program, verb].includes(this.#interruption.step)) {
+  async run(program: string, command = '', ...words: string[]): Promise<string> {
+    if (this.#interruption !== undefined && [program, command].includes(this.#interruption.step)) {
       this.#interruption.reached();
       this.#interruption = undefined;
       return new Promise((resume) => interrupted.push(resume));
@@ -107,18 +107,18 @@ export class SetUpHost implements Machine {
     const service = this.services.get(unit);
     if (program === 'journalctl') return this.services.get(words[0] ?? '')?.stderr ?? '';
     if (program !== 'systemctl') return '';
-    if (verb === 'is-active' && (service === undefined || service.exit))
+    if (command === 'is-active' && (service === undefined || service.exit))
       throw new Error('inactive');
-    if (verb === 'is-enabled' && !this.enabled.has(unit)) throw new Error('disabled');
+    if (command === 'is-enabled' && !this.enabled.has(unit)) throw new Error('disabled');
     if (words.includes('--property=ActiveState')) return service ? 'activating' : 'inactive';
-    if (verb === 'show') return service?.exit === undefined ? 'success' : 'exit-code';
-    if (verb === 'enable') this.enabled.add(unit);
-    if (verb === 'disable') this.enabled.delete(unit);
-    if (['restart', 'disable', 'stop'].includes(verb)) await this.stop(unit);
+    if (command === 'show') return service?.exit === undefined ? 'success' : 'exit-code';
+    if (command === 'enable') this.enabled.add(unit);
+    if (command === 'disable') this.enabled.delete(unit);
+    if (['restart', 'disable', 'stop'].includes(command)) await this.stop(unit);
     const starts =
-      (verb === 'start' || (verb === 'enable' && words.includes('--now'))) &&
+      (command === 'start' || (command === 'enable' && words.includes('--now'))) &&
       (service === undefined || service.exit);
-    if (verb === 'restart' || starts) await this.#start(unit);
+    if (command === 'restart' || starts) await this.#start(unit);
     return '';
   }
 
@@ -165,7 +165,7 @@ export class SetUpHost implements Machine {
   }
 }
 
-export function filesOf({ paths }: SetUpHost): Record<string, string> {
+export function filesOf({ paths }: SetupHost): Record<string, string> {
   const names = readdirSync(paths.settings);
   return Object.fromEntries(
     names.map((name) => [name, readFileSync(`${paths.settings}/${name}`, 'utf8')]),
@@ -173,7 +173,7 @@ export function filesOf({ paths }: SetUpHost): Record<string, string> {
 }
 
 export async function assertRefused(
-  host: SetUpHost,
+  host: SetupHost,
   attempt: () => Promise<unknown>,
   message: RegExp,
 ) {

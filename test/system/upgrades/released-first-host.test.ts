@@ -13,11 +13,11 @@ import { releasesSince } from '../../released/releases.ts';
 import { lockstep } from '../../support/command.ts';
 import { freePortRun } from '../../support/ports.ts';
 import { Program, until } from '../../support/processes.ts';
-import { filesOf, SetUpHost } from '../support/set-up-host.ts';
+import { filesOf, SetupHost } from '../support/set-up-host.ts';
 
 for (const release of releasesSince('19bf1c8')) {
   test(`the member and agent of a host from ${release} start, and only init creates a cluster there`, async (t) => {
-    const host = new SetUpHost(t, firstHost.name);
+    const host = new SetupHost(t, firstHost.name);
     await holdPort(t, firstHost.lockPort);
     unpack(storedFile(release, 'first-host.br'), host.root);
     for (const name of firstHost.filesWithPaths) {
@@ -48,7 +48,7 @@ for (const release of releasesSince('19bf1c8')) {
   });
 
   test(`${release} starts with the files of this version's init`, async (t) => {
-    const host = new SetUpHost(t, 'a');
+    const host = new SetupHost(t, 'a');
     await host.memberInit(`127.0.0.1:${await freePortRun(2)}`, undefined, ['a.example']);
     await host.stop(memberUnit);
     const command = await commandOf(release);

@@ -2,18 +2,18 @@
 import { Auth, type Client, type MemberInfo, Members } from '@lockstep/client';
 import { contextOf } from '../../set-up/access.ts';
 import { adminAccess, notFirstHost } from '../../set-up/admin-file.ts';
-import { Changes } from '../../set-up/changes.ts';
+import { HostChanges } from '../../set-up/changes.ts';
 import { dataDirOf, namesIn } from '../../set-up/data-directory.ts';
 import { type Machine, memberUnit, requireRoot, requireUnit } from '../../set-up/machine.ts';
 import {
   type MemberOptions,
-  type OwnMember,
+  type LocalMember,
   planMember,
-  planSuccessor,
+  planRestoredMember,
   startMember,
 } from '../../set-up/own-member.ts';
 import { type Answer, type Context, withClient } from '../../shell/index.ts';
-import { standingOf, statusAt } from './standing.ts';
+import { faultToleranceOf, statusAt } from './standing.ts';
 
 export interface InitOptions extends MemberOptions {
   /** The path of a backup. */
@@ -31,14 +31,14 @@ export async function init(
   const member = await plan(given, options, machine);
   const endpoints = member.access.endpoints.slice(0, 1);
   const access = { ...member.access, endpoints };
-  const written = await Changes.make(machine, async (changes) => {
+  const written = await HostChanges.make(machine, async (changes) => {
     const { restore } = options;
     await startMember(given, { ...member, access }, { machine, changes, restore });
     return changes.written;
   });
   const context = contextOf(given, access);
   const members = await withClient(context, securedMembers, { enablesAuth: true });
-  const { voters, survives, sentence, warnings } = await standingOf(context, members);
+  const { voters, survives, sentence, warnings } = await faultToleranceOf(context, members);
   return {
     json: { address: endpoints[0], voters, survives, files: written },
     text: [
@@ -55,7 +55,7 @@ export async function init(
   };
 }
 
-async function plan(context: Context, options: InitOptions, machine: Machine): Promise<OwnMember> {
+async function plan(context: Context, options: InitOptions, machine: Machine): Promise<LocalMember> {
   const { paths } = machine;
   if (options.restore === undefined) {
     return planMember(
@@ -76,7 +76,7 @@ async function plan(context: Context, options: InitOptions, machine: Machine): P
     kept.endpoints.map((endpoint) => statusAt(contextOf(context, kept), endpoint)),
   );
   const running = kept.endpoints.filter((_, at) => statuses[at] !== undefined);
-  if (running.length === 0) return planSuccessor(machine, options, kept);
+  if (running.length === 0) return planRestoredMember(machine, options, kept);
   throw new Error(
     `the cluster in ${paths.admin} is still responding at ${running}, so nothing was changed; to add this host, run "lockstep member invite ADDRESS | lockstep member join -"`,
   );

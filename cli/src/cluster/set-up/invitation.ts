@@ -1,6 +1,6 @@
 /** What a host needs to run a member. Valid for as long as that member is in the member list. */
-import type { Issued } from '../../certificates/certificate.ts';
-import { decodeWord, encodeWord, givenText, isLine } from '../../set-up/secret-word.ts';
+import type { IssuedCertificate } from '../../certificates/certificate.ts';
+import { decodeSecret, encodeSecret, readSecretOperand, isSingleLine } from '../../set-up/secret-word.ts';
 import { type Io, UsageError } from '../../shell/index.ts';
 
 export interface Invitation {
@@ -15,7 +15,7 @@ export interface Invitation {
   /** A user without a role, who may list the members. */
   readonly login: { readonly name: string; readonly password: string };
   /** Missing if the member runs already. */
-  readonly certificate?: Issued | undefined;
+  readonly certificate?: IssuedCertificate | undefined;
   /** For adding a name to a running member: a PEM certificate for its existing key. */
   readonly extendedCertificate?: string | undefined;
 }
@@ -23,12 +23,12 @@ export interface Invitation {
 const prefix = 'lockstep-invitation-';
 
 export function encodeInvitation(invitation: Invitation): string {
-  return encodeWord(prefix, invitation);
+  return encodeSecret(prefix, invitation);
 }
 
 /** @returns undefined unless the text is a complete invitation. */
 export function decodeInvitation(text: string): Invitation | undefined {
-  return decodeWord(prefix, text, isInvitation);
+  return decodeSecret(prefix, text, isInvitation);
 }
 
 function isInvitation({
@@ -47,14 +47,14 @@ function isInvitation({
   ];
   return (
     endpoints.length > 0 &&
-    [address, memberId, login.name, login.password, ...endpoints].every(isLine) &&
+    [address, memberId, login.name, login.password, ...endpoints].every(isSingleLine) &&
     texts.every((text) => typeof text === 'string')
   );
 }
 
 /** Reads the operand of `join`. @throws UsageError, which never quotes the operand. */
-export async function givenInvitation(io: Io, operand: string): Promise<Invitation> {
-  const text = await givenText(io, operand, 'Invitation: ');
+export async function readInvitation(io: Io, operand: string): Promise<Invitation> {
+  const text = await readSecretOperand(io, operand, 'Invitation: ');
   // The file may also contain the notes or the JSON that `invite` printed.
   const word = /lockstep-invitation-[\w-]+/.exec(text)?.[0] ?? '';
   const invitation = decodeInvitation(text) ?? decodeInvitation(word);

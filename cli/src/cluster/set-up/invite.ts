@@ -20,7 +20,7 @@ import {
   notFirstHost,
   outdatedPassword,
 } from '../../set-up/admin-file.ts';
-import { Changes } from '../../set-up/changes.ts';
+import { HostChanges } from '../../set-up/changes.ts';
 import { type Machine, requireRoot } from '../../set-up/machine.ts';
 import { type MemberAddress, parseMemberAddress } from '../../set-up/member-address.ts';
 import {
@@ -32,18 +32,18 @@ import {
   servedCertificate,
   without,
 } from '../../set-up/member-certificate.ts';
-import { type Answer, type Context, isSilence, withClient } from '../../shell/index.ts';
+import { type Answer, type Context, isUnanswered, withClient } from '../../shell/index.ts';
 import { encodeInvitation, type Invitation } from './invitation.ts';
 import { statusOf } from './standing.ts';
 
-interface Place {
+interface Reservation {
   /** `taken`: the member is reachable. `open`: no member has joined yet, so it has no vote. */
   readonly state: 'taken' | 'open';
   readonly member: MemberInfo;
   readonly notes: readonly string[];
 }
 
-interface Inviting {
+interface InviteContext {
   readonly context: Context;
   readonly client: Client;
   readonly address: MemberAddress;
@@ -76,26 +76,26 @@ export async function invite(
     auth: given.auth ?? access.login,
   };
   return withClient(context, async (client) => {
-    const members = await listed(context, client).catch((error: unknown) => {
+    const members = await listMembers(context, client).catch((error: unknown) => {
       throw error instanceof UnauthenticatedError ? outdatedPassword(paths, error) : error;
     });
-    const { state, member, notes } = await placeFor({ context, client, address }, members);
+    const { state, member, notes } = await reservationFor({ context, client, address }, members);
     const endpoints = members.flatMap(({ clientAddress }) => clientAddress || []);
     const all = [...endpoints, address.client];
     const file = await adminFile(paths, [
       ...access.endpoints.filter((one) => all.includes(one)),
       ...all,
     ]);
-    await Changes.make(machine, (changes) => changes.write(file));
+    await HostChanges.make(machine, (changes) => changes.write(file));
     const invitation = encodeInvitation({
       address: address.client,
       memberId: member.memberId,
       endpoints,
       ca: authority.cert,
-      login: await invitedLogin(client, authority),
+      login: await inviteeCredentials(client, authority),
       ...(state === 'open'
         ? { certificate: memberCertificate(authority, address, names) }
-        : { extendedCertificate: await extendedFor(authority, address, names) }),
+        : { extendedCertificate: await extendServedCertificate(authority, address, names) }),
     });
     const omitted =
       state === 'open' ? await omittedNames(authority, endpoints, address, names) : [];
@@ -125,7 +125,7 @@ async function omittedNames(
   ];
 }
 
-async function extendedFor(
+async function extendServedCertificate(
   authority: Authority,
   { client }: MemberAddress,
   names: readonly string[],
@@ -138,9 +138,9 @@ async function extendedFor(
   );
 }
 
-function listed({ endpoints }: Context, client: Client): Promise<readonly MemberInfo[]> {
+function listMembers({ endpoints }: Context, client: Client): Promise<readonly MemberInfo[]> {
   return new Members(client).list().catch((error: unknown) => {
-    if (!(error instanceof LockstepError) || !(isSilence(error) || error.retryable)) throw error;
+    if (!(error instanceof LockstepError) || !(isUnanswered(error) || error.retryable)) throw error;
     throw new Error(
       `cannot reach a quorum at ${endpoints}: start the members, or point --endpoints at a running one. If a majority is permanently lost, see "lockstep member recover --help"\n  ${error.message}`,
     );
@@ -151,7 +151,7 @@ function listed({ endpoints }: Context, client: Client): Promise<readonly Member
  * The password is derived from the CA key, so it is never stored and is the same in every
  * invitation.
  */
-async function invitedLogin(
+async function inviteeCredentials(
   client: Client,
   { privateKey }: Authority,
 ): Promise<Invitation['login']> {
@@ -163,29 +163,29 @@ async function invitedLogin(
   return { name, password };
 }
 
-async function placeFor(inviting: Inviting, members: readonly MemberInfo[]): Promise<Place> {
+async function reservationFor(inviting: InviteContext, members: readonly MemberInfo[]): Promise<Reservation> {
   const { client, address } = inviting;
   const here = members.filter(({ peerAddress }) => peerAddress === address.peer);
   const started = here.filter(({ name }) => name !== '');
   for (const member of started) {
-    if (!(await answers(inviting, member))) continue;
+    if (!(await isReachable(inviting, member))) continue;
     const notes = [
       `member ${member.name} is responding at ${address.client}, so it will not be replaced`,
     ];
     return { state: 'taken', member, notes };
   }
   const waiting = here.find(({ name }) => name === '');
-  if (waiting !== undefined) return open(waiting, []);
+  if (waiting !== undefined) return openReservation(waiting, []);
   // A replacement that was lost before it became a voter is replaced in turn.
   const lost = started.find(({ isLearner }) => isLearner) ?? started[0];
-  if (lost === undefined) return newPlace(inviting, members);
+  if (lost === undefined) return newReservation(inviting, members);
   const { member } = await new Members(client).replace(lost.memberId, address.peer);
-  return open(member, [
+  return openReservation(member, [
     `member ${lost.name} is not responding, so the invited host will replace it`,
   ]);
 }
 
-function open(member: MemberInfo, notes: readonly string[]): Place {
+function openReservation(member: MemberInfo, notes: readonly string[]): Reservation {
   // A member that comes back takes over the place of its replacement, so removing that could remove a voter.
   const revoke = member.replaces
     ? ''
@@ -195,7 +195,7 @@ function open(member: MemberInfo, notes: readonly string[]): Place {
 }
 
 /** A member is reachable if either this host or the cluster can reach it. */
-async function answers({ context, client }: Inviting, member: MemberInfo): Promise<boolean> {
+async function isReachable({ context, client }: InviteContext, member: MemberInfo): Promise<boolean> {
   if ((await statusOf(context, member)) !== undefined) return true;
   for (const end = Date.now() + linkMsMax; Date.now() < end; await sleep(500)) {
     if ((await unreachable(client)).includes(member.memberId)) return false;
@@ -209,10 +209,10 @@ async function unreachable(client: Client): Promise<string[]> {
 }
 
 /** The cluster adds a member only while it can reach all current and pending voters. */
-async function newPlace(
-  { client, address }: Inviting,
+async function newReservation(
+  { client, address }: InviteContext,
   members: readonly MemberInfo[],
-): Promise<Place> {
+): Promise<Reservation> {
   const away = await unreachable(client);
   const blocking = members.filter(
     ({ memberId, isLearner, promotes, replaces }) =>
@@ -227,7 +227,7 @@ async function newPlace(
   const changes = new Members(client);
   for (const unused of blocking) await changes.remove(unused.memberId);
   const { member } = await changes.add({ peerAddress: address.peer });
-  return open(
+  return openReservation(
     member,
     blocking.map(({ peerAddress }) => `revoked the unused invitation for ${peerAddress}`),
   );

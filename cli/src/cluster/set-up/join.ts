@@ -3,7 +3,7 @@ import { chmod } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LockstepError, type MemberInfo, Members } from '@lockstep/client';
 import { contextOf } from '../../set-up/access.ts';
-import { Changes, type PlannedFile, publicMode } from '../../set-up/changes.ts';
+import { HostChanges, type PlannedFile, publicMode } from '../../set-up/changes.ts';
 import { dataDirOf, prepareDataDir } from '../../set-up/data-directory.ts';
 import {
   hasExited,
@@ -18,15 +18,15 @@ import {
 } from '../../set-up/machine.ts';
 import { checkPorts, type MemberAddress, parseMemberAddress } from '../../set-up/member-address.ts';
 import { untilServed } from '../../set-up/member-certificate.ts';
-import { type Answer, type Context, isSilence, warn, withClient } from '../../shell/index.ts';
+import { type Answer, type Context, isUnanswered, warn, withClient } from '../../shell/index.ts';
 import { listenFault } from '../../shell/listen-fault.ts';
-import { givenInvitation, type Invitation } from './invitation.ts';
+import { readInvitation, type Invitation } from './invitation.ts';
 import { checkFormerMember, checkHost, planFiles } from './joined-files.ts';
 import { planCertificate } from './offered-certificate.ts';
-import { checkIsReached, checkReaches, type PeerTls } from './peer-check.ts';
-import { standingOf, statusAt, statusOf } from './standing.ts';
+import { checkInbound, checkOutbound, type PeerTls } from './peer-check.ts';
+import { faultToleranceOf, statusAt, statusOf } from './standing.ts';
 
-interface Joining {
+interface JoinContext {
   readonly context: Context;
   readonly machine: Machine;
   readonly invitation: Invitation;
@@ -34,12 +34,12 @@ interface Joining {
 }
 
 /** A service that has failed before the invitation is restarted within this time. */
-const patienceMs = 10_000;
+const restartMsMax = 10_000;
 const voteMsMax = 10 * 60_000;
 const inviteAgain = 'get a new invitation with "lockstep member invite ADDRESS"';
 
 export async function join(given: Context, operand: string, machine: Machine): Promise<Answer> {
-  const invitation = await givenInvitation(given.io, operand);
+  const invitation = await readInvitation(given.io, operand);
   requireRoot(machine);
   await requireUnit(machine, memberUnit);
   const address = parseMemberAddress(invitation.address, 'the address in the invitation');
@@ -58,7 +58,7 @@ export async function join(given: Context, operand: string, machine: Machine): P
   const memberId = running?.memberId ?? invitation.memberId;
   const all = await untilVoting(joining, memberId);
   const name = all.find((member) => member.memberId === memberId)?.name;
-  const { voters, survives, sentence, warnings } = await standingOf(joining.context, all);
+  const { voters, survives, sentence, warnings } = await faultToleranceOf(joining.context, all);
   return {
     json: { name, memberId, address: address.client, voters, survives, files: written },
     text: [
@@ -78,7 +78,7 @@ async function checkAddress({ host, bound }: MemberAddress): Promise<void> {
   );
 }
 
-function membersOf({ context, invitation }: Joining): Promise<readonly MemberInfo[]> {
+function membersOf({ context, invitation }: JoinContext): Promise<readonly MemberInfo[]> {
   return withClient(context, (client) => new Members(client).list()).catch((error: unknown) => {
     if (!(error instanceof LockstepError)) throw error;
     if (error.code === 'auth_failed') {
@@ -86,7 +86,7 @@ function membersOf({ context, invitation }: Joining): Promise<readonly MemberInf
         `the cluster rejected the invitation's credentials: delete user ${invitation.login.name} if it exists, then ${inviteAgain}`,
       );
     }
-    if (!isSilence(error) && !error.retryable) throw error;
+    if (!isUnanswered(error) && !error.retryable) throw error;
     throw new Error(
       `cannot reach the cluster at ${context.endpoints}: check that it is running and that no firewall blocks that port from this host\n  ${error.message}`,
     );
@@ -95,7 +95,7 @@ function membersOf({ context, invitation }: Joining): Promise<readonly MemberInf
 
 /** Returns the member of the cluster that answers on this host. It may have returned since the invitation. */
 async function runningMember(
-  { context, address }: Joining,
+  { context, address }: JoinContext,
   members: readonly MemberInfo[],
 ): Promise<MemberInfo | undefined> {
   const status = await statusAt(context, address.client);
@@ -120,11 +120,11 @@ function tlsOfNewMember(
 
 /** A running member loads the certificate without a restart. Returns the paths of the written files. */
 function replaceCertificate(
-  { machine, address }: Joining,
+  { machine, address }: JoinContext,
   files: readonly PlannedFile[],
   isRunning: boolean,
 ): Promise<readonly string[]> {
-  return Changes.make(machine, async (changes) => {
+  return HostChanges.make(machine, async (changes) => {
     for (const file of files) await changes.write(file);
     if (isRunning && files.length > 0) await untilServed(machine.paths, address.client);
     return changes.written;
@@ -133,7 +133,7 @@ function replaceCertificate(
 
 /** Writes the files of a new member, and returns their paths. @throws Error if the member could not join. */
 async function prepare(
-  { context, machine, address }: Joining,
+  { context, machine, address }: JoinContext,
   members: readonly MemberInfo[],
   tls: PeerTls,
   certificateFiles: readonly PlannedFile[],
@@ -143,17 +143,17 @@ async function prepare(
   await Promise.all(
     members.map(async (member) => {
       if (member.peerAddress === address.peer || !(await statusOf(context, member))) return;
-      await checkReaches(member.peerAddress, tls);
+      await checkOutbound(member.peerAddress, tls);
     }),
   );
-  return Changes.make(machine, async (changes) => {
+  return HostChanges.make(machine, async (changes) => {
     // The service may hold the ports: a join was interrupted, or the member has lost its data and keeps restarting.
     if (await isStarted(machine, memberUnit)) {
       changes.onFailure(() => machine.run('systemctl', 'start', '--no-block', memberUnit));
       await stopUnit(machine, memberUnit);
     }
     await checkPorts(address, 'stop that program, or invite this host on another port (HOST:PORT)');
-    await checkIsReached(address, tls);
+    await checkInbound(address, tls);
     for (const file of files) await changes.write(file);
     // A file restored from a saved copy may be readable only by root.
     await chmod(paths.ca, publicMode);
@@ -166,7 +166,7 @@ async function prepare(
  * Returns the members. Doesn't roll back on failure, because the member may become a voter at any
  * moment.
  */
-async function untilVoting(joining: Joining, memberId: string): Promise<readonly MemberInfo[]> {
+async function untilVoting(joining: JoinContext, memberId: string): Promise<readonly MemberInfo[]> {
   const { context, machine, address } = joining;
   const began = Date.now();
   let isAnnounced = false;
@@ -178,7 +178,7 @@ async function untilVoting(joining: Joining, memberId: string): Promise<readonly
       if (own?.isLearner === false && own.name !== '') return members;
     }
     const waitedMs = Date.now() - began;
-    if (waitedMs < patienceMs) continue;
+    if (waitedMs < restartMsMax) continue;
     const state =
       status === undefined
         ? 'it is not responding'

@@ -7,7 +7,7 @@ import { type PlannedFile, publicMode, readIfAny } from '../../set-up/changes.ts
 import { dataDirOf, namesIn } from '../../set-up/data-directory.ts';
 import { memberUnit } from '../../set-up/machine.ts';
 import type { MemberAddress } from '../../set-up/member-address.ts';
-import { hasOwnSettings, isAtAddress, nameIn, settingsFile } from '../../set-up/member-files.ts';
+import { hasCustomSettings, isAtAddress, nameIn, settingsFile } from '../../set-up/member-files.ts';
 import type { Paths } from '../../set-up/paths.ts';
 import { isMarked } from '../../set-up/settings-file.ts';
 import type { Invitation } from './invitation.ts';
@@ -23,7 +23,7 @@ export async function checkHost(
   if ((await readIfAny(paths.ca)) !== invitation.ca) {
     const { ca, caKey, memberCert, memberKey, rootPassword, admin, dropIn } = paths;
     const found = [
-      ...(hasOwnSettings(settings) ? [paths.member] : []),
+      ...(hasCustomSettings(settings) ? [paths.member] : []),
       ...[ca, caKey, memberCert, memberKey, rootPassword, admin, dropIn].filter(existsSync),
       ...(hasData ? [dataDir] : []),
     ];
@@ -50,7 +50,7 @@ export async function checkFormerMember(
   );
 }
 
-interface Joined {
+interface JoinedMember {
   readonly address: MemberAddress;
   readonly members: readonly MemberInfo[];
   readonly ca: string;
@@ -60,10 +60,10 @@ interface Joined {
 /** Changes nothing. @throws Error if the settings were written by hand. */
 export async function planFiles(
   paths: Paths,
-  { address, members, ca, certificateFiles }: Joined,
+  { address, members, ca, certificateFiles }: JoinedMember,
 ): Promise<PlannedFile[]> {
   const earlier = await readIfAny(paths.member);
-  if (hasOwnSettings(earlier) && !isMarked(earlier)) {
+  if (hasCustomSettings(earlier) && !isMarked(earlier)) {
     throw new Error(
       `${paths.member} contains settings that were not written by join, so nothing was changed; to replace them, move that file aside`,
     );

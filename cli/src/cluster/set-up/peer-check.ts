@@ -4,10 +4,10 @@ import type { Socket } from 'node:net';
 import { connect, createServer } from 'node:tls';
 import { systemClock } from '@lockstep/client/internal';
 import { LinkedController, messageOf, parseAddress } from '@lockstep/client/internal/base';
-import type { Issued } from '../../certificates/certificate.ts';
+import type { IssuedCertificate } from '../../certificates/certificate.ts';
 import type { MemberAddress } from '../../set-up/member-address.ts';
 
-export interface PeerTls extends Issued {
+export interface PeerTls extends IssuedCertificate {
   readonly ca: string;
 }
 
@@ -18,7 +18,7 @@ const connectMsMax = 5_000;
 const dialMsMax = 12_000;
 
 /** @throws Error with the next step. */
-export async function checkReaches(peerAddress: string, tls: PeerTls): Promise<void> {
+export async function checkOutbound(peerAddress: string, tls: PeerTls): Promise<void> {
   const socket = connect({ ...parseAddress(peerAddress), ...tls }).on('error', () => {});
   const limit = new LinkedController().abortAfter(systemClock, connectMsMax);
   const { signal } = limit;
@@ -38,7 +38,7 @@ export async function checkReaches(peerAddress: string, tls: PeerTls): Promise<v
  * Listens on the member's peer port until another member connects. @throws Error with the next
  * step.
  */
-export async function checkIsReached({ peer, listen }: MemberAddress, tls: PeerTls): Promise<void> {
+export async function checkInbound({ peer, listen }: MemberAddress, tls: PeerTls): Promise<void> {
   const sockets: Socket[] = [];
   const server = createServer({ ...tls, requestCert: true });
   server.on('connection', (socket: Socket) => sockets.push(socket));

@@ -1,10 +1,10 @@
 /** Queries the members' status. These calls need no credentials. */
 import { LockstepError, Maintenance, type MemberInfo, type StatusResult } from '@lockstep/client';
-import { type Context, counted, withClient } from '../../shell/index.ts';
+import { type Context, pluralize, withClient } from '../../shell/index.ts';
 
-const lookMsMax = 3_000;
+const probeMsMax = 3_000;
 /** A member that has just started on a slow host is busy, and must not be reported as lost. */
-const verdictMsMax = 15_000;
+const slowProbeMsMax = 15_000;
 
 /**
  * Returns undefined unless a server with a certificate from this CA answers at the client address.
@@ -12,7 +12,7 @@ const verdictMsMax = 15_000;
 export function statusAt(
   context: Context,
   address: string,
-  timeoutMs = lookMsMax,
+  timeoutMs = probeMsMax,
 ): Promise<StatusResult | undefined> {
   const brief = { ...context, endpoints: [address], auth: undefined, timeoutMs };
   return withClient(brief, (client) => new Maintenance(client).status()).catch((error: unknown) => {
@@ -25,14 +25,14 @@ export function statusAt(
 export async function statusOf(
   context: Context,
   { memberId, clientAddress }: MemberInfo,
-  timeoutMs = lookMsMax,
+  timeoutMs = probeMsMax,
 ): Promise<StatusResult | undefined> {
   const status =
     clientAddress === '' ? undefined : await statusAt(context, clientAddress, timeoutMs);
   return status?.header.memberId === memberId ? status : undefined;
 }
 
-export interface Standing {
+export interface FaultTolerance {
   readonly voters: number;
   /** How many more voters may fail. */
   readonly survives: number;
@@ -41,21 +41,21 @@ export interface Standing {
 }
 
 /** Returns how many failures the cluster can tolerate. An unresponsive voter counts as lost. */
-export async function standingOf(
+export async function faultToleranceOf(
   context: Context,
   members: readonly MemberInfo[],
-): Promise<Standing> {
+): Promise<FaultTolerance> {
   const voters = members.filter(({ isLearner }) => !isLearner);
-  const statuses = await Promise.all(voters.map((voter) => statusOf(context, voter, verdictMsMax)));
+  const statuses = await Promise.all(voters.map((voter) => statusOf(context, voter, slowProbeMsMax)));
   const silent = voters.filter((_, at) => statuses[at] === undefined);
   const quorum = Math.floor(voters.length / 2) + 1;
   const survives = Math.max(0, voters.length - silent.length - quorum);
-  const has = `The cluster has ${counted(voters.length, 'voter')}`;
-  const lacking = voters.length < 3 ? `: add ${counted(3 - voters.length, 'more host')}` : '';
+  const has = `The cluster has ${pluralize(voters.length, 'voter')}`;
+  const lacking = voters.length < 3 ? `: add ${pluralize(3 - voters.length, 'more host')}` : '';
   const fate =
     survives === 0
       ? `cannot tolerate the loss of a host${lacking}`
-      : `can tolerate the loss of ${counted(survives, 'host')}`;
+      : `can tolerate the loss of ${pluralize(survives, 'host')}`;
   return {
     voters: voters.length,
     survives,

@@ -1,12 +1,12 @@
 import { tlsSanOption } from '../../set-up/tls-san-option.ts';
-import { type Context, verb } from '../../shell/index.ts';
+import { type Context, defineCommand } from '../../shell/index.ts';
 
 async function machineOf({ io }: Context) {
   return (await import('../../set-up/machine.ts')).thisMachine(io.env);
 }
 
-export const setUpVerbs = [
-  verb({
+export const setupCommands = [
+  defineCommand({
     usage: 'init',
     summary: 'start a new, secured cluster on this host',
     description:
@@ -25,7 +25,7 @@ export const setUpVerbs = [
       return init(context, options, await machineOf(context));
     },
   }),
-  verb({
+  defineCommand({
     usage: 'invite <address>',
     summary: 'create an invitation for another host to join the cluster',
     description:
@@ -44,7 +44,7 @@ export const setUpVerbs = [
       return invite(context, options, await machineOf(context));
     },
   }),
-  verb({
+  defineCommand({
     usage: 'join <invitation>',
     summary: 'join this host to an existing cluster',
     description:

@@ -1,8 +1,8 @@
 import { tables } from './tables.ts';
-import type { Vocabulary } from './vocabulary.ts';
+import type { CommandTree } from './vocabulary.ts';
 
 /** Supports bash 3.2 and later, without the bash-completion package. */
-export function bashCompletion(vocabulary: Vocabulary): string {
+export function bashCompletion(vocabulary: CommandTree): string {
   return `# bash completion for lockstep: source <(lockstep completion bash)
 ${tables(vocabulary)}
 _lockstep() {

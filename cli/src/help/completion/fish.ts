@@ -1,8 +1,8 @@
 import { wordsAt } from './tables.ts';
-import type { KnownCommand, KnownOption, Values, Vocabulary } from './vocabulary.ts';
+import type { KnownCommand, KnownOption, Values, CommandTree } from './vocabulary.ts';
 
 /** Supports fish 3 and later. */
-export function fishCompletion({ commands }: Vocabulary): string {
+export function fishCompletion({ commands }: CommandTree): string {
   const [program, ...subcommands] = commands;
   const globalOptions = program?.options ?? [];
   const rows = [

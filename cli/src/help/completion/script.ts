@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
 import { bashCompletion } from './bash.ts';
 import { fishCompletion } from './fish.ts';
-import { vocabulary } from './vocabulary.ts';
+import { commandTree } from './vocabulary.ts';
 import { zshCompletion } from './zsh.ts';
 
 const scripts = { bash: bashCompletion, zsh: zshCompletion, fish: fishCompletion };
 
 export function completionScript(program: Command, shell: keyof typeof scripts): string {
-  return scripts[shell](vocabulary(program));
+  return scripts[shell](commandTree(program));
 }

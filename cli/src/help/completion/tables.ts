@@ -1,12 +1,12 @@
 /** Shell functions for bash and zsh that look up commands and options. They return results in the variable REPLY. */
-import type { KnownCommand, KnownOption, Values, Vocabulary } from './vocabulary.ts';
+import type { KnownCommand, KnownOption, Values, CommandTree } from './vocabulary.ts';
 
 /**
  * A PATH is a subcommand such as "lease grant". `_lockstep_place PATH` succeeds if it exists, and `_lockstep_runs PATH` if
  * it runs a command after "--". `_lockstep_words` and `_lockstep_options` return its subcommands or operands, and its
  * flags. `_lockstep_values PATH OPTION` succeeds for an option that takes a value, and returns the kind of the value.
  */
-export function tables({ commands }: Vocabulary): string {
+export function tables({ commands }: CommandTree): string {
   const globalOptions = commands[0]?.options ?? [];
   const subcommands = commands.filter(({ path }) => path.length > 0);
   return `

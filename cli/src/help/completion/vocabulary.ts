@@ -31,12 +31,12 @@ export interface KnownCommand {
   readonly runsCommand: boolean;
 }
 
-export interface Vocabulary {
+export interface CommandTree {
   /** The first is `lockstep` itself, with the global options. */
   readonly commands: readonly KnownCommand[];
 }
 
-export function vocabulary(program: Command): Vocabulary {
+export function commandTree(program: Command): CommandTree {
   return { commands: commandsOf(program) };
 }
 
@@ -51,7 +51,7 @@ function commandsOf(command: Command): KnownCommand[] {
     options: [
       ...command.options.filter(({ hidden }) => !hidden || command.parent !== null),
       ...helpOf(command),
-    ].map(known),
+    ].map(toKnownOption),
     operand: command.name() === 'help' ? choices(topicsOf(command)) : operandOf(command),
     runsCommand: command.registeredArguments.some((argument) => argument.name() === 'command'),
   };
@@ -74,7 +74,7 @@ function operandOf(command: Command): Values {
   return first?.argChoices === undefined ? { kind: 'any' } : choices(first.argChoices);
 }
 
-function known(option: Option): KnownOption {
+function toKnownOption(option: Option): KnownOption {
   const flags = [option.short, option.long].filter((flag) => flag !== undefined);
   const takesValue = option.required || option.optional;
   return {

@@ -1,8 +1,8 @@
 import { tables } from './tables.ts';
-import type { Vocabulary } from './vocabulary.ts';
+import type { CommandTree } from './vocabulary.ts';
 
 /** The script can be sourced, or saved as `_lockstep` in a directory of fpath. */
-export function zshCompletion(vocabulary: Vocabulary): string {
+export function zshCompletion(vocabulary: CommandTree): string {
   return `#compdef lockstep
 # zsh completion for lockstep: source <(lockstep completion zsh)
 ${tables(vocabulary)}

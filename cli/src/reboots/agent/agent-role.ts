@@ -1,7 +1,7 @@
 import type { AgentRole } from '@lockstep/reboot-coordinator/internal';
-import { printableText, shellWord, verb, withClient } from '../../shell/index.ts';
+import { printableText, shellWord, defineCommand, withClient } from '../../shell/index.ts';
 
-export const agentRole = verb({
+export const agentRole = defineCommand({
   usage: 'agent-role <host>',
   summary: "create a role for a single host's agent",
   place: 'extras',

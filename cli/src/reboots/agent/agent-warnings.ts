@@ -1,7 +1,7 @@
 /** Warnings about settings with which the agent works, but probably not as its operator expects. */
 
 import { Auth, type Client, LockstepError, pause } from '@lockstep/client';
-import { isSilence } from '../../shell/index.ts';
+import { isUnanswered } from '../../shell/index.ts';
 import type { AgentOptions } from './agent-options.ts';
 
 const retryMs = 5_000;
@@ -27,7 +27,7 @@ export async function storeWarnings(
       ];
     } catch (error) {
       // If the store rejects the request, authentication is enabled.
-      if (!(error instanceof LockstepError) || !isSilence(error)) return [];
+      if (!(error instanceof LockstepError) || !isUnanswered(error)) return [];
       await pause(client.clock, retryMs, signal);
     }
   }

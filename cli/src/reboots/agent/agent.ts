@@ -1,7 +1,7 @@
-import { verb, warn } from '../../shell/index.ts';
+import { defineCommand, warn } from '../../shell/index.ts';
 import { agentOptions } from './agent-options.ts';
 
-export const agent = verb({
+export const agent = defineCommand({
   usage: 'agent',
   summary: "run this host's agent: request slots, drain, reboot, verify",
   description:
@@ -35,7 +35,7 @@ lockstep reboot agent --group web --id w2 --state-dir agent --reboot-command 'ec
   },
 });
 
-export const endTrialBoots = verb({
+export const endTrialBoots = defineCommand({
   usage: 'end-trial-boots',
   summary: 'restore the GRUB settings changed by --trial-boot',
   description:

@@ -5,33 +5,33 @@ import { replaceFile } from '@lockstep/client/internal/node';
 import { readIfAny } from '../../set-up/changes.ts';
 import { type KnownMembers, knownMembersFile } from './known-members.ts';
 
-interface Following {
+interface FollowOptions {
   readonly configured: readonly string[];
   readonly stateDirectory: string;
   readonly report: (line: string) => void;
 }
 
-const lookMs = 10_000;
+const pollMs = 10_000;
 
 /** Keeps the file of the known members up to date until the signal aborts. Never rejects. */
 export async function followMembers(
   client: Client,
-  following: Following,
+  following: FollowOptions,
   signal: AbortSignal,
 ): Promise<void> {
   while (!signal.aborted) {
-    await noteMembers(client, following, signal).catch((error: unknown) => {
+    await recordMembers(client, following, signal).catch((error: unknown) => {
       // The agent reports a store that does not answer.
       if (signal.aborted || error instanceof LockstepError) return;
       following.report(`cannot save the member addresses: ${messageOf(error)}`);
     });
-    await sleep(lookMs, undefined, { signal }).catch(() => {});
+    await sleep(pollMs, undefined, { signal }).catch(() => {});
   }
 }
 
-async function noteMembers(
+async function recordMembers(
   client: Client,
-  { configured, stateDirectory, report }: Following,
+  { configured, stateDirectory, report }: FollowOptions,
   signal: AbortSignal,
 ): Promise<void> {
   const list = await new Members(client).list({ serializable: true, signal });

@@ -15,12 +15,12 @@ import {
   storeKeyCheck,
 } from '@lockstep/reboot-coordinator/node';
 import { pathsBelow } from '../../set-up/paths.ts';
-import { answerAlive } from '../../shell/alive.ts';
+import { serveLiveness } from '../../shell/alive.ts';
 import {
   type Answer,
   type Context,
   exitCodes,
-  formatted,
+  formatAnswer,
   printableText,
   show,
   untilStopped,
@@ -30,13 +30,13 @@ import {
 import { onReload } from '../../shell/on-reload.ts';
 import { SystemdNotifications } from '../../systemd/notifications.ts';
 import { closeWithoutStore } from '../close-without-store.ts';
-import { withoutRepeats } from '../without-repeats.ts';
+import { deduplicateLog } from '../without-repeats.ts';
 import { type AgentOptions, stateDirDefault } from './agent-options.ts';
 import { type AgentSettings, agentSettings } from './agent-settings.ts';
 import { optionWarnings, storeWarnings } from './agent-warnings.ts';
 import { followMembers } from './follow-members.ts';
 import { withKnownMembers } from './known-members.ts';
-import { followTrialOption } from './trial-boots.ts';
+import { syncTrialBoot } from './trial-boots.ts';
 
 export async function runAgent(context: Context, options: AgentOptions): Promise<Answer | number> {
   const settings = await agentSettings(options);
@@ -46,7 +46,7 @@ export async function runAgent(context: Context, options: AgentOptions): Promise
   const directory = await StateDirectory.open(options.stateDir);
   // The client reads its certificate for each connection, so there is nothing to reload.
   const forget = onReload(context.io, () => {});
-  answerAlive();
+  serveLiveness();
   const systemd = new SystemdNotifications(context.io);
   const ended = new AbortController();
   try {
@@ -57,7 +57,7 @@ export async function runAgent(context: Context, options: AgentOptions): Promise
         ...hostOptions(context, settings, { client, log }),
         stateDirectory: directory.path,
       });
-      await answerBalancers(host, ended.signal);
+      await serveHealthChecks(host, ended.signal);
       const disabled = await host.disabledService(signal);
       const warnings = [
         ...(await host.rivals(signal)),
@@ -72,7 +72,7 @@ export async function runAgent(context: Context, options: AgentOptions): Promise
       signal.addEventListener('abort', stop, { once: true });
       systemd.ready();
       const trials = { isWanted: options.trialBoot === true, directory: directory.path };
-      const change = await followTrialOption(context.io, trials, signal);
+      const change = await syncTrialBoot(context.io, trials, signal);
       if (change !== undefined) log(change);
       const parts = { client, host, settings, credential, options };
       await run(context, parts, signal).finally(() => host.leaveBalancers());
@@ -86,7 +86,7 @@ export async function runAgent(context: Context, options: AgentOptions): Promise
 }
 
 /** @throws Error with the next step. */
-export async function answerBalancers(host: LinuxHost, signal: AbortSignal): Promise<void> {
+export async function serveHealthChecks(host: LinuxHost, signal: AbortSignal): Promise<void> {
   await host.answerBalancers(signal).catch((error: Error) => {
     const next = 'free up that port, or choose another with --agent-check or --health-port';
     throw new Error(`cannot listen for load balancer health checks (${error.message}); ${next}`, {
@@ -157,7 +157,7 @@ function hostOptions(
   };
 }
 
-interface Parts {
+interface AgentParts {
   readonly client: Client;
   readonly host: LinuxHost;
   readonly settings: AgentSettings;
@@ -165,7 +165,7 @@ interface Parts {
   readonly options: AgentOptions;
 }
 
-async function run(context: Context, parts: Parts, signal: AbortSignal): Promise<void> {
+async function run(context: Context, parts: AgentParts, signal: AbortSignal): Promise<void> {
   const { client, host, settings, credential, options } = parts;
   const onEvent = (event: string): void => printEvent(context, event);
   const { id, group, name } = settings;
@@ -182,7 +182,7 @@ async function run(context: Context, parts: Parts, signal: AbortSignal): Promise
       {
         configured: context.endpoints,
         stateDirectory: options.stateDir,
-        report: withoutRepeats(onEvent),
+        report: deduplicateLog(onEvent),
       },
       until,
     ),
@@ -191,7 +191,7 @@ async function run(context: Context, parts: Parts, signal: AbortSignal): Promise
     }),
   ];
   if (options.coordinate) {
-    const report = withoutRepeats(onEvent);
+    const report = deduplicateLog(onEvent);
     const onTrouble = (message: string, error: unknown): void =>
       report(error instanceof DeniedError ? cannotCoordinate : `coordinator: ${message}`);
     const checkConditions = conditionCheck(client, { ...context.io.env }, settings.host);
@@ -214,5 +214,5 @@ const cannotCoordinate = `this agent's user does not have permission to grant sl
 function printEvent(context: Context, event: string): void {
   const at = Date.now();
   const line = `${utcTime(at)}  ${printableText(event)}\n`;
-  context.io.stdout.write(formatted(context, { json: { at, event }, text: line }));
+  context.io.stdout.write(formatAnswer(context, { json: { at, event }, text: line }));
 }

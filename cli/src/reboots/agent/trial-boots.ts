@@ -12,7 +12,7 @@ import { LinuxHost, switchTrialsOff, switchTrialsOn } from '@lockstep/reboot-coo
 import type { Io } from '../../shell/index.ts';
 
 /** @returns a sentence for the log if the settings were changed. @throws Error */
-export async function followTrialOption(
+export async function syncTrialBoot(
   { env }: Io,
   { isWanted, directory }: { readonly isWanted: boolean; readonly directory: string },
   signal: AbortSignal,

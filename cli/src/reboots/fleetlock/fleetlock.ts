@@ -1,9 +1,9 @@
 import {
   group,
   type OptionsOf,
-  readGivenFile,
+  readFileArgument,
   UsageError,
-  verb,
+  defineCommand,
   waitTime,
 } from '../../shell/index.ts';
 import type { FleetLockTarget } from './fleetlock-call.ts';
@@ -22,7 +22,7 @@ export const fleetlock = group({
   description:
     'Holds a slot on any FleetLock server while a job runs, just as a host does during a reboot.',
   verbs: [
-    verb({
+    defineCommand({
       usage: 'lock',
       summary: 'wait for a slot in a group',
       description:
@@ -43,7 +43,7 @@ slot, so always run "fleetlock unlock". To trust a private CA, set NODE_EXTRA_CA
         return callUntilDone(context, 'pre-reboot', await targetOf(holder), limit);
       },
     }),
-    verb({
+    defineCommand({
       usage: 'unlock',
       summary: 'release a slot in a group',
       description: 'Releases the slot. Succeeds even if no slot is held.',
@@ -83,7 +83,7 @@ function urlOf(text: string): URL {
 
 async function tokenOf(file: string | undefined): Promise<string | undefined> {
   if (file === undefined) return undefined;
-  const token = `${await readGivenFile(file, '--token-file')}`.trim();
+  const token = `${await readFileArgument(file, '--token-file')}`.trim();
   if (/^[\x21-\x7e]+$/.test(token)) return token;
   throw new UsageError(
     `--token-file ${file} must contain a single word of printable ASCII characters`,

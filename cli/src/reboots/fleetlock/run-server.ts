@@ -7,11 +7,11 @@ import {
   type RebootServerOptions,
   type RebootServerTls,
 } from '@lockstep/reboot-coordinator/internal/node';
-import { answerAlive } from '../../shell/alive.ts';
+import { serveLiveness } from '../../shell/alive.ts';
 import {
   type Context,
   exitCodes,
-  formatted,
+  formatAnswer,
   ourIdentity,
   print,
   printableText,
@@ -21,7 +21,7 @@ import {
 import { onReload } from '../../shell/on-reload.ts';
 import { SystemdNotifications } from '../../systemd/notifications.ts';
 import { closeWithoutStore } from '../close-without-store.ts';
-import { withoutRepeats } from '../without-repeats.ts';
+import { deduplicateLog } from '../without-repeats.ts';
 
 const historyRetryMs = 2_000;
 /** The interval at which renewed certificates are read, also without SIGHUP. */
@@ -42,7 +42,7 @@ export async function runServer(
     stopping.abort();
     warn(io, 'shutting down; press Ctrl-C again to exit immediately');
   });
-  answerAlive();
+  serveLiveness();
   const systemd = new SystemdNotifications(io);
   let reload = async (): Promise<void> => {};
   const forget = onReload(io, () => void reload());
@@ -53,7 +53,7 @@ export async function runServer(
       ...settings,
       identity: ourIdentity(),
       tls,
-      onTrouble: withoutRepeats((message) => {
+      onTrouble: deduplicateLog((message) => {
         hasTrouble = true;
         warn(io, printableText(message));
       }),
@@ -84,7 +84,7 @@ export async function runServer(
       );
     }, context.timeoutMs);
     try {
-      await Promise.race([aborted(stopping.signal), server.failed, log]);
+      await Promise.race([untilAborted(stopping.signal), server.failed, log]);
       return exitCodes.ok;
     } finally {
       clearTimeout(late);
@@ -110,7 +110,7 @@ async function followHistory(context: Context, client: Client, signal: AbortSign
     try {
       for await (const entry of operator.followHistory({ limit: 0, signal })) {
         const text = (): string[] => [printableText(logLine(entry))];
-        context.io.stderr.write(formatted(context, { json: entry, text }));
+        context.io.stderr.write(formatAnswer(context, { json: entry, text }));
       }
     } catch (error) {
       if (signal.aborted) return;
@@ -120,7 +120,7 @@ async function followHistory(context: Context, client: Client, signal: AbortSign
   }
 }
 
-function aborted(signal: AbortSignal): Promise<void> {
+function untilAborted(signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     if (signal.aborted) resolve();
     else signal.addEventListener('abort', () => resolve(), { once: true });

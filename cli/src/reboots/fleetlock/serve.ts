@@ -2,10 +2,10 @@ import type { RebootServerTls } from '@lockstep/reboot-coordinator/internal/node
 import {
   durationMs,
   type OptionsOf,
-  readGivenFile,
+  readFileArgument,
   repeated,
   UsageError,
-  verb,
+  defineCommand,
 } from '../../shell/index.ts';
 
 const serveOptions = {
@@ -27,7 +27,7 @@ const serveOptions = {
 /** Clients time out if a request takes longer. */
 const holdMsMax = 25 * 60_000;
 
-export const serve = verb({
+export const serve = defineCommand({
   usage: 'serve',
   summary: 'grant slots and serve FleetLock, metrics and health checks',
   description:
@@ -61,7 +61,7 @@ lockstep reboot serve --listen 0.0.0.0:3333 --notify https://chat.example/hooks/
 
 /** Reading the URL from a file keeps it out of the process list. */
 async function webhookIn(given: string): Promise<string> {
-  return given.startsWith('/') ? String(await readGivenFile(given, '--notify')).trim() : given;
+  return given.startsWith('/') ? String(await readFileArgument(given, '--notify')).trim() : given;
 }
 
 async function tlsOf(
@@ -81,9 +81,9 @@ async function tlsOf(
     throw new UsageError('--client-cert-groups requires --client-ca');
   }
   return {
-    cert: await readGivenFile(cert, '--cert-file'),
-    key: await readGivenFile(key, '--key-file'),
-    clientCa: clientCa === undefined ? undefined : await readGivenFile(clientCa, '--client-ca'),
+    cert: await readFileArgument(cert, '--cert-file'),
+    key: await readFileArgument(key, '--key-file'),
+    clientCa: clientCa === undefined ? undefined : await readFileArgument(clientCa, '--client-ca'),
     clientCertGroups,
   };
 }

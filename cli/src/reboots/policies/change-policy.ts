@@ -16,17 +16,17 @@ import {
   UsageError,
   warn,
 } from '../../shell/index.ts';
-import { pageWarnings } from '../haproxy-set-up.ts';
+import { statsPageWarnings } from '../haproxy-set-up.ts';
 import { withOperator } from '../operator.ts';
 import { fleetAnswer, fleetText, groupText, groupValue } from './policy-answers.ts';
-import { agreed, previewLines, warnHowToTakeBack, warnIfUnconfirmed } from './policy-effects.ts';
+import { confirmChange, previewLines, printUndoHint, warnIfUnconfirmed } from './policy-effects.ts';
 import type { SettingOptions } from './setting-options.ts';
 import { fleetChange, groupChange, webhooksIn } from './setting-values.ts';
-import { shownWebhooks } from './shown-webhooks.ts';
+import { visibleWebhooks } from './shown-webhooks.ts';
 
 type Calendar = Pick<FleetPolicy, 'timeZone' | 'windows' | 'blackouts'>;
 
-interface Consent {
+interface ConfirmOptions {
   readonly yes: boolean | undefined;
   readonly dryRun: boolean | undefined;
 }
@@ -35,22 +35,22 @@ export async function changeGroup(
   context: Context,
   name: string,
   settings: SettingOptions,
-  { yes, dryRun }: Consent,
+  { yes, dryRun }: ConfirmOptions,
 ): Promise<Answer | number> {
   const change = await groupChange(settings);
   return withOperator(context, async (operator) => {
     checkZones(context, change, (await operator.groups()).get(name));
-    const preview = await previewed(context, operator.previewGroup(name, change));
+    const preview = await tryPreview(context, operator.previewGroup(name, change));
     const textOf = (policy: GroupPolicy): string => groupText(name, policy);
     if (dryRun) return previewAnswer(preview, textOf, name);
-    const how = preview && (await agreed(context.io, preview, { yes, group: name }));
+    const how = preview && (await confirmChange(context.io, preview, { yes, group: name }));
     if (preview !== undefined && how === undefined) return exitCodes.refused;
     const policy = await operator.setGroup(name, change, how);
     const { io } = context;
     await show(context, { json: groupValue(name, policy), text: textOf(policy) });
     if (preview !== undefined) warnIfUnconfirmed(io, policy, { preview, group: name });
-    if (preview !== undefined && preview.raises.length > 0) warnHowToTakeBack(io, policy, name);
-    for (const warning of await pageWarnings(change.balancers)) warn(io, warning);
+    if (preview !== undefined && preview.raises.length > 0) printUndoHint(io, policy, name);
+    for (const warning of await statsPageWarnings(change.balancers)) warn(io, warning);
     warnOfRefusedChecks(io, change.checks);
     warnIfNeverOpen(context, `group ${name}`, [await operator.fleetPolicy(), policy]);
     return exitCodes.ok;
@@ -67,7 +67,7 @@ function warnOfRefusedChecks(io: Context['io'], checks: readonly string[] = []):
 }
 
 /** Returns undefined if the user may change policies, but not read the hosts. */
-async function previewed<Policy extends object>(
+async function tryPreview<Policy extends object>(
   { io }: Context,
   preview: Promise<PolicyPreview<Policy>>,
 ): Promise<PolicyPreview<Policy> | undefined> {
@@ -98,15 +98,15 @@ function previewAnswer<Policy extends object>(
 export async function changeFleet(
   context: Context,
   settings: SettingOptions,
-  { yes, dryRun }: Consent,
+  { yes, dryRun }: ConfirmOptions,
 ): Promise<Answer | number> {
   const change = await fleetChange(settings);
   const webhooks = await webhooksIn(settings);
   return withOperator(context, async (operator, client) => {
     checkZones(context, change, await operator.fleetPolicy());
-    const preview = await previewed(context, operator.previewFleet(change));
+    const preview = await tryPreview(context, operator.previewFleet(change));
     if (dryRun) return previewAnswer(preview, fleetText);
-    const how = preview && (await agreed(context.io, preview, { yes }));
+    const how = preview && (await confirmChange(context.io, preview, { yes }));
     if (preview !== undefined && how === undefined) return exitCodes.refused;
     if (webhooks !== undefined) {
       const { tryWebhooks } = await import('@lockstep/reboot-coordinator/internal/node');
@@ -115,8 +115,8 @@ export async function changeFleet(
     }
     const policy = await operator.setFleet(change, how);
     const { io } = context;
-    await show(context, fleetAnswer(policy, await shownWebhooks(operator)));
-    if (preview !== undefined && preview.raises.length > 0) warnHowToTakeBack(io, policy);
+    await show(context, fleetAnswer(policy, await visibleWebhooks(operator)));
+    if (preview !== undefined && preview.raises.length > 0) printUndoHint(io, policy);
     warnIfNeverOpen(context, 'the fleet', [policy]);
     return exitCodes.ok;
   });

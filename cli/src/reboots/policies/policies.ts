@@ -1,7 +1,7 @@
 import { fleetRows, groupRows } from '@lockstep/reboot-coordinator/internal/description';
-import { group, printableText, repeated, verb, warn } from '../../shell/index.ts';
+import { group, printableText, repeated, defineCommand, warn } from '../../shell/index.ts';
 import { withOperator } from '../operator.ts';
-import { lengthOf } from '../option-values.ts';
+import { parseForOption } from '../option-values.ts';
 import { fleetAnswer, groupsAnswer } from './policy-answers.ts';
 import { settingOptions } from './setting-options.ts';
 
@@ -21,7 +21,7 @@ export const groups = group({
     "Manages groups of hosts. A group's policy limits how many of its hosts may be down, " +
     'and when.',
   verbs: [
-    verb({
+    defineCommand({
       usage: 'set <name>',
       summary: 'declare a group or change its policy',
       description:
@@ -45,7 +45,7 @@ lockstep reboot groups set web --limit 50% --dry-run`,
         return changeGroup(context, name, command.opts(), { yes, dryRun });
       },
     }),
-    verb({
+    defineCommand({
       usage: 'get [name]',
       summary: 'print the policy for one group or all groups',
       description: 'Prints the policy for one group or all groups, including defaults.',
@@ -65,7 +65,7 @@ lockstep reboot groups get web --output json`,
         return groupsAnswer(all, name);
       },
     }),
-    verb({
+    defineCommand({
       usage: 'open <name>',
       summary: 'temporarily let a group reboot outside its windows',
       description:
@@ -79,7 +79,7 @@ lockstep reboot groups get web --output json`,
 lockstep reboot groups set web --limit 1 --window 'Sat 02:00-05:00'
 lockstep reboot groups open web --for 4h --reason CVE-2027-1234`,
       async run(context, { name, reason = '', for: length }) {
-        const time = lengthOf(length);
+        const time = parseForOption(length);
         await withOperator(context, (operator) => operator.openGroup(name, reason, time));
         return {
           json: { opened: name, ...time },
@@ -87,7 +87,7 @@ lockstep reboot groups open web --for 4h --reason CVE-2027-1234`,
         };
       },
     }),
-    verb({
+    defineCommand({
       usage: 'close <name>',
       summary: 'undo "open" before it expires',
       description:
@@ -104,7 +104,7 @@ lockstep reboot groups close web`,
         };
       },
     }),
-    verb({
+    defineCommand({
       usage: 'remove <name>',
       summary: 'remove an empty group',
       description:
@@ -126,7 +126,7 @@ export const fleet = group({
   summary: 'set fleet-wide limits and windows',
   description: "Manages the fleet-wide policy, which applies on top of each group's own policy.",
   verbs: [
-    verb({
+    defineCommand({
       usage: 'set',
       summary: 'change the fleet-wide policy',
       description: 'Updates the specified fleet-wide settings. Other settings are left unchanged.',
@@ -148,7 +148,7 @@ lockstep reboot fleet set --blackout '2027-12-20..2028-01-02 00:00-24:00'`,
         return changeFleet(context, command.opts(), { yes, dryRun });
       },
     }),
-    verb({
+    defineCommand({
       usage: 'get',
       summary: 'print the fleet-wide policy',
       description: 'Prints the fleet-wide policy, including defaults.',
@@ -157,9 +157,9 @@ lockstep reboot fleet get
 lockstep reboot fleet get --output table`,
       table: true,
       async run(context) {
-        const { shownWebhooks } = await import('./shown-webhooks.ts');
+        const { visibleWebhooks } = await import('./shown-webhooks.ts');
         return withOperator(context, async (operator) =>
-          fleetAnswer(await operator.fleetPolicy(), await shownWebhooks(operator)),
+          fleetAnswer(await operator.fleetPolicy(), await visibleWebhooks(operator)),
         );
       },
     }),

@@ -9,27 +9,27 @@ import {
 } from '@lockstep/reboot-coordinator/internal/description';
 import { showLimit } from '@lockstep/reboot-coordinator/internal/policy';
 import type { FleetPolicy, GroupPolicy, Limit } from '@lockstep/reboot-coordinator/policy';
-import { type Io, isAffirmed, printableText, warn } from '../../shell/index.ts';
+import { type Io, askYesNo, printableText, warn } from '../../shell/index.ts';
 
 const holdBackMs = 5 * 60_000;
-const atOnce: PolicyOptions = { holdBackMs: 0 };
+const noDelay: PolicyOptions = { holdBackMs: 0 };
 
 /**
  * On a terminal, asks for confirmation if a change lets more hosts go down or the group may be
  * misspelled. Otherwise, warns.
  * @returns how to write the change; undefined if it must not be written.
  */
-export async function agreed(
+export async function confirmChange(
   io: Io,
   preview: PolicyPreview<FleetPolicy>,
   { yes = false, group }: { readonly yes?: boolean | undefined; readonly group?: string },
 ): Promise<PolicyOptions | undefined> {
-  if (yes) return atOnce;
+  if (yes) return noDelay;
   const effects = effectLines(preview, group);
   if (effects.length === 0) return { holdBackMs };
   for (const line of effects) warn(io, line);
   if (io.stdin.isTTY === true) {
-    if (await isAffirmed(io, 'Continue?')) return atOnce;
+    if (await askYesNo(io, 'Continue?')) return noDelay;
     warn(io, 'nothing was written');
     return undefined;
   }
@@ -67,7 +67,7 @@ export function warnIfUnconfirmed(
 }
 
 /** Prints the command that restores the limits while an unconfirmed change is still delayed. */
-export function warnHowToTakeBack(io: Io, policy: FleetPolicy, group?: string): void {
+export function printUndoHint(io: Io, policy: FleetPolicy, group?: string): void {
   const { past } = policy;
   if (past === undefined) return;
   const options: string[] = [];

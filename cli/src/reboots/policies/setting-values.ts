@@ -9,7 +9,7 @@ import {
   type SettingRow,
 } from '@lockstep/reboot-coordinator/internal/description';
 import { parseLimit, Schedule, storedCalendar } from '@lockstep/reboot-coordinator/internal/policy';
-import { durationMs, readGivenFile, UsageError, wholeNumber } from '../../shell/index.ts';
+import { durationMs, readFileArgument, UsageError, wholeNumber } from '../../shell/index.ts';
 import { orUsageError } from '../usage-errors.ts';
 import { optionNames, type SettingOptions } from './setting-options.ts';
 
@@ -91,7 +91,7 @@ const readers: Readonly<Record<SettingKind, Reader>> = {
 };
 
 async function tokenHashIn(file: string, flag: string): Promise<string> {
-  const text = `${await readGivenFile(file, flag)}`;
+  const text = `${await readFileArgument(file, flag)}`;
   const secret = text.trim();
   if (secret === '') throw new UsageError(`${flag} ${file} is empty`);
   if (/\s/.test(secret)) throw new UsageError(`${flag} ${file} must contain a single word`);

@@ -2,7 +2,7 @@ import { DeniedError, InvalidError } from '@lockstep/client';
 import type { Operator } from '@lockstep/reboot-coordinator';
 
 /** Returns the webhooks of the fleet, or why this user does not see them. */
-export async function shownWebhooks(operator: Operator): Promise<Webhooks> {
+export async function visibleWebhooks(operator: Operator): Promise<Webhooks> {
   try {
     return { urls: await operator.webhooks() };
   } catch (error) {

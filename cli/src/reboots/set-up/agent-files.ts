@@ -7,8 +7,8 @@ import {
   activeLines,
   assignment,
   isMarked,
-  joinedWords,
-  markOf,
+  joinWords,
+  markerOf,
   splitWords,
   variablesIn,
 } from '../../set-up/settings-file.ts';
@@ -48,7 +48,7 @@ export async function planAgentFiles(
     ...(words.includes('--no-store-commands') ? [] : ['--no-store-commands']),
     ...words,
   ];
-  const line = joinedWords(all);
+  const line = joinWords(all);
   const ofShell = Object.entries(childEnv())
     .filter(([name, value]) => inherited.test(name) && value)
     .map(([name, value = '']) => [name, name.startsWith('LOCKSTEP_') ? resolve(value) : value]);
@@ -65,7 +65,7 @@ export async function planAgentFiles(
   );
   const files = [
     ...(token.ca ? [{ path: paths.agentCa, text: token.ca, mode: publicMode }] : []),
-    { path: paths.agent, text: [markOf('reboot join'), ...lines, ''].join('\n'), mode: secretMode },
+    { path: paths.agent, text: [markerOf('reboot join'), ...lines, ''].join('\n'), mode: secretMode },
   ];
   return {
     files,

@@ -12,13 +12,13 @@ import {
 } from '@lockstep/reboot-coordinator/internal/node';
 import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
 import { isAuthEnabled } from '../../auth/auth.ts';
-import { type Access, contextOf } from '../../set-up/access.ts';
+import { type StoreAccess, contextOf } from '../../set-up/access.ts';
 import { adminFile } from '../../set-up/admin-file.ts';
-import { Changes, type PlannedFile, readIfAny, secretMode } from '../../set-up/changes.ts';
+import { HostChanges, type PlannedFile, readIfAny, secretMode } from '../../set-up/changes.ts';
 import { type Machine, memberUnit, requireRoot, requireUnit } from '../../set-up/machine.ts';
-import { isOwnMember, type OwnMember, planMember, startMember } from '../../set-up/own-member.ts';
+import { isLocalMember, type LocalMember, planMember, startMember } from '../../set-up/own-member.ts';
 import type { Paths } from '../../set-up/paths.ts';
-import { isMarked, markIn, markOf, variablesIn } from '../../set-up/settings-file.ts';
+import { isMarked, markerIn, markerOf, variablesIn } from '../../set-up/settings-file.ts';
 import {
   type Answer,
   type Context,
@@ -26,10 +26,10 @@ import {
   UsageError,
   withClient,
 } from '../../shell/index.ts';
-import { haproxyLines, pageWarnings } from '../haproxy-set-up.ts';
+import { haproxyLines, statsPageWarnings } from '../haproxy-set-up.ts';
 import { operatorOf } from '../operator.ts';
 import { orUsageError } from '../usage-errors.ts';
-import { firstPolicy } from './first-policy.ts';
+import { initialPolicy } from './first-policy.ts';
 import { decodeToken, encodeToken, isSameStore, type Token } from './token.ts';
 
 export interface InitOptions {
@@ -43,12 +43,12 @@ export interface InitOptions {
   readonly dryRun?: boolean;
 }
 
-interface Plan {
+interface InitPlan {
   readonly options: InitOptions;
   readonly machine: Machine;
   readonly group: string;
   /** Undefined if the fleet is added to a store that exists. */
-  readonly member: OwnMember | undefined;
+  readonly member: LocalMember | undefined;
   /** The token that an earlier `init` on this host has made for this store. */
   readonly earlier: Token | undefined;
   /** Undefined if nothing on this host shows that the store has had a fleet. */
@@ -56,7 +56,7 @@ interface Plan {
 }
 
 /** What the store has before `init` changes it. */
-interface Found {
+interface StoreState {
   readonly hasUsers: boolean;
   readonly hasAgentsUser: boolean;
   readonly groups: readonly string[];
@@ -67,7 +67,7 @@ interface Found {
 
 const userName = 'reboot-agents';
 const lostText = 'the store has lost its policies, pauses and blocked versions';
-const newStore: Found = {
+const newStore: StoreState = {
   hasUsers: true,
   hasAgentsUser: false,
   groups: [],
@@ -89,9 +89,9 @@ export async function init(
   if (options.dryRun === true) {
     const found = isNew ? newStore : await withClient(context, (client) => inspect(client, plan));
     await checkWebhook(plan, found);
-    return dryAnswer(plan, found);
+    return dryRunAnswer(plan, found);
   }
-  return Changes.make(machine, async (changes) => {
+  return HostChanges.make(machine, async (changes) => {
     if (member !== undefined) await startMember(given, member, { machine, changes });
     return withClient(context, async (client) => {
       const found = await inspect(client, plan);
@@ -100,15 +100,15 @@ export async function init(
       const text = encodeToken(token);
       const operator = await operatorOf(client);
       if (hasLostFleet(plan, found)) await operator.pause('fleet', lostText);
-      if (!found.groups.includes(group)) await operator.setGroup(group, firstPolicy(group));
-      const balancers = pagesOf(plan, found);
+      if (!found.groups.includes(group)) await operator.setGroup(group, initialPolicy(group));
+      const balancers = statsPagesOf(plan, found);
       if (String(balancers) !== String(found.pages)) await operator.setGroup(group, { balancers });
       const webhook = newWebhook(plan, found);
       if (webhook !== undefined) await operator.setWebhooks([webhook]);
       await changes.write({ path: machine.paths.token, text: `${text}\n`, mode: secretMode });
-      await setLogin(context, client, token);
+      await setCredentials(context, client, token);
       if (member !== undefined) await changes.write(await fleetAdminFile(machine, member, token));
-      const ofPages = await pageWarnings(balancers);
+      const ofPages = await statsPageWarnings(balancers);
       return answerOf(plan, found, { token, text, written: changes.written, ofPages });
     });
   });
@@ -117,20 +117,20 @@ export async function init(
 /** The file's marker line records that the store has a fleet. */
 async function fleetAdminFile(
   { paths }: Machine,
-  { access }: OwnMember,
+  { access }: LocalMember,
   token: Token,
 ): Promise<PlannedFile> {
   const file = await adminFile(paths, [...access.endpoints.slice(0, 1), ...token.endpoints]);
-  return { ...file, text: file.text.replace(markOf('member init'), markOf('reboot init')) };
+  return { ...file, text: file.text.replace(markerOf('member init'), markerOf('reboot init')) };
 }
 
-async function planOf(context: Context, options: InitOptions, machine: Machine): Promise<Plan> {
+async function planOf(context: Context, options: InitOptions, machine: Machine): Promise<InitPlan> {
   const { notify, address, dryRun } = options;
   if (typeof notify === 'string') webhookUrl(notify);
   for (const page of options.balancer ?? []) orUsageError(() => pageUrl(page), '--balancer');
   // The shell may have sourced the admin file.
   const hasStore =
-    context.endpointsFrom !== undefined && !(await isOwnMember(machine.paths, context.endpoints));
+    context.endpointsFrom !== undefined && !(await isLocalMember(machine.paths, context.endpoints));
   if (hasStore && address !== undefined)
     throw new UsageError(
       `--address only applies to a new member, but ${context.endpointsFrom} points to an existing store`,
@@ -159,7 +159,7 @@ async function planOf(context: Context, options: InitOptions, machine: Machine):
   }
   await refuseOtherFleet(paths, member?.access ?? storeOf(context));
   const group = checkedGroup(options.group ?? earlier?.group ?? 'web');
-  const past = member?.files.length ? undefined : await pastOf(paths, { member, earlier });
+  const past = member?.files.length ? undefined : await earlierFleetOf(paths, { member, earlier });
   return { options, machine, group, member, earlier, past };
 }
 
@@ -167,19 +167,19 @@ async function planOf(context: Context, options: InitOptions, machine: Machine):
  * The token is a secret, so an operator may have deleted it. The admin and agent files are evidence
  * too.
  */
-async function pastOf(
+async function earlierFleetOf(
   paths: Paths,
-  { member, earlier }: Pick<Plan, 'member' | 'earlier'>,
-): Promise<Plan['past']> {
+  { member, earlier }: Pick<InitPlan, 'member' | 'earlier'>,
+): Promise<InitPlan['past']> {
   if (earlier !== undefined) return { hadLogin: earlier.login !== undefined };
-  if (member !== undefined && markIn(await readIfAny(paths.admin)) === 'reboot init')
+  if (member !== undefined && markerIn(await readIfAny(paths.admin)) === 'reboot init')
     return { hadLogin: true };
   const agent = await readIfAny(paths.agent);
   return isMarked(agent) ? { hadLogin: 'LOCKSTEP_USER' in variablesIn(agent) } : undefined;
 }
 
 /** @throws Error if the agent of this host uses another store. Commands here would then go to the wrong fleet. */
-async function refuseOtherFleet(paths: Paths, store: Access): Promise<void> {
+async function refuseOtherFleet(paths: Paths, store: StoreAccess): Promise<void> {
   const { LOCKSTEP_ENDPOINTS: endpoints, LOCKSTEP_CACERT: caFile } = variablesIn(
     (await readIfAny(paths.agent)) ?? '',
   );
@@ -191,7 +191,7 @@ async function refuseOtherFleet(paths: Paths, store: Access): Promise<void> {
   );
 }
 
-function storeOf({ endpoints, tls }: Context): Access {
+function storeOf({ endpoints, tls }: Context): StoreAccess {
   // The file may also hold a private key.
   const certificates = String(tls()?.ca ?? '').match(
     /-+BEGIN CERTIFICATE-+[^-]+-+END CERTIFICATE-+/g,
@@ -200,7 +200,7 @@ function storeOf({ endpoints, tls }: Context): Access {
 }
 
 /** @throws Error if the agents' user exists, and this host has not made it. */
-async function inspect(client: Client, { earlier, options, group, machine }: Plan): Promise<Found> {
+async function inspect(client: Client, { earlier, options, group, machine }: InitPlan): Promise<StoreState> {
   const [auth, keys] = [new Auth(client), new FleetKeys()];
   const isEnabled = await isAuthEnabled(auth);
   const users = isEnabled === false && earlier?.login === undefined ? [] : await auth.users();
@@ -223,18 +223,18 @@ async function inspect(client: Client, { earlier, options, group, machine }: Pla
 }
 
 /** Returns whether the store has lost the fleet of an earlier `init`, whose agents may still run. */
-function hasLostFleet({ past }: Plan, { groups, hasAgentsUser }: Found): boolean {
+function hasLostFleet({ past }: InitPlan, { groups, hasAgentsUser }: StoreState): boolean {
   if (past === undefined) return false;
   // An operator or a script may have declared a group since the loss, but only init creates the
   // user.
   return groups.length === 0 || (past.hadLogin && !hasAgentsUser);
 }
 
-function pagesOf({ options: { balancer } }: Plan, { pages }: Found): readonly string[] {
+function statsPagesOf({ options: { balancer } }: InitPlan, { pages }: StoreState): readonly string[] {
   return balancer === undefined ? pages : [...new Set(balancer)];
 }
 
-function newWebhook({ options: { notify } }: Plan, { webhooks }: Found): string | undefined {
+function newWebhook({ options: { notify } }: InitPlan, { webhooks }: StoreState): string | undefined {
   return typeof notify === 'string' && !webhooks.includes(webhookUrl(notify).href)
     ? notify
     : undefined;
@@ -244,7 +244,7 @@ function newWebhook({ options: { notify } }: Plan, { webhooks }: Found): string 
  * @throws Error if nobody would be notified, another webhook would be replaced, or the new one
  * doesn't work.
  */
-async function checkWebhook(plan: Plan, found: Found): Promise<void> {
+async function checkWebhook(plan: InitPlan, found: StoreState): Promise<void> {
   const { options, earlier, past } = plan;
   const isNewFleet = past === undefined || hasLostFleet(plan, found);
   if (options.notify === undefined && found.webhooks.length === 0 && isNewFleet) {
@@ -269,7 +269,7 @@ async function checkWebhook(plan: Plan, found: Found): Promise<void> {
 async function tokenOf(
   context: Context,
   client: Client,
-  { plan, found }: { readonly plan: Plan; readonly found: Found },
+  { plan, found }: { readonly plan: InitPlan; readonly found: StoreState },
 ): Promise<Token> {
   const { member, group, earlier, options } = plan;
   const members = member === undefined ? [] : await new Members(client).list();
@@ -285,7 +285,7 @@ async function tokenOf(
 }
 
 /** Keeps a working password, because changing it would log the agents out. */
-async function setLogin(context: Context, client: Client, token: Token): Promise<void> {
+async function setCredentials(context: Context, client: Client, token: Token): Promise<void> {
   if (token.login === undefined) return;
   const { name, password } = token.login;
   const auth = new Auth(client);
@@ -303,7 +303,7 @@ async function setLogin(context: Context, client: Client, token: Token): Promise
 }
 
 /** Returns what the fleet has after `init`. */
-function fleetLines(plan: Plan, found: Found): string[] {
+function fleetLines(plan: InitPlan, found: StoreState): string[] {
   const { member, group } = plan;
   const webhook = newWebhook(plan, found);
   const origins = (webhook === undefined ? found.webhooks : [webhook]).map(
@@ -319,23 +319,23 @@ function fleetLines(plan: Plan, found: Found): string[] {
     found.groups.includes(group)
       ? `group    ${group}, existing policy unchanged`
       : `group    ${group}: one host at a time; the first host tests each update for an hour`,
-    ...pagesOf(plan, found).map((page) => `balancer ${new URL(page).origin}`),
+    ...statsPagesOf(plan, found).map((page) => `balancer ${new URL(page).origin}`),
     `webhook  ${origins.join(', ') || 'none'}`,
     ...(found.hasUsers ? [`user     ${userName}, for the agents`] : []),
   ];
 }
 
-function dryAnswer(plan: Plan, found: Found): Answer {
+function dryRunAnswer(plan: InitPlan, found: StoreState): Answer {
   const memberFiles =
     plan.member === undefined ? [] : [...plan.member.files, ...plan.member.extension];
   const files = [...memberFiles.map(({ path }) => path), plan.machine.paths.token];
   return {
     json: { dryRun: true, group: plan.group, files },
-    text: [...fleetLines(plan, found), ...listed('would write:', files), 'Nothing was changed.'],
+    text: [...fleetLines(plan, found), ...pathList('would write:', files), 'Nothing was changed.'],
   };
 }
 
-interface Outcome {
+interface InitResult {
   readonly token: Token;
   readonly text: string;
   readonly written: readonly string[];
@@ -343,9 +343,9 @@ interface Outcome {
   readonly ofPages: readonly string[];
 }
 
-function answerOf(plan: Plan, found: Found, { token, text, written, ofPages }: Outcome): Answer {
+function answerOf(plan: InitPlan, found: StoreState, { token, text, written, ofPages }: InitResult): Answer {
   const { endpoints, group, login } = token;
-  const pages = pagesOf(plan, found);
+  const pages = statsPagesOf(plan, found);
   const isLocal = endpoints.some((one) => /^(\w+:\/\/)?(127\.|localhost\b|\[::1\])/.test(one));
   const isDeleted = plan.earlier === undefined && plan.past?.hadLogin === true;
   const isReplaced = (plan.options.newToken === true || isDeleted) && login !== undefined;
@@ -353,7 +353,7 @@ function answerOf(plan: Plan, found: Found, { token, text, written, ofPages }: O
     json: { endpoints, group, token: text, files: written },
     text: [
       ...fleetLines(plan, found),
-      ...listed('wrote:', written),
+      ...pathList('wrote:', written),
       '',
       'HAProxy needs these lines. For any other load balancer, pass --health-port to join instead.',
       ...haproxyLines(agentCheckPort, pages),
@@ -388,6 +388,6 @@ function answerOf(plan: Plan, found: Found, { token, text, written, ofPages }: O
   };
 }
 
-function listed(title: string, paths: readonly string[]): string[] {
+function pathList(title: string, paths: readonly string[]): string[] {
   return paths.length === 0 ? [] : [title, ...paths.map((path) => `  ${path}`)];
 }

@@ -20,7 +20,7 @@ import {
 import { FleetKeys, policyDefaults } from '@lockstep/reboot-coordinator/internal/policy';
 import { LinuxHost, switchTrialsOff } from '@lockstep/reboot-coordinator/node';
 import { contextOf } from '../../set-up/access.ts';
-import { Changes } from '../../set-up/changes.ts';
+import { HostChanges } from '../../set-up/changes.ts';
 import {
   agentUnit,
   isActive,
@@ -32,18 +32,18 @@ import {
 import {
   type Answer,
   type Context,
-  isSilence,
+  isUnanswered,
   printableText,
   warn,
   withClient,
 } from '../../shell/index.ts';
 import { type AgentSettings, agentSettings } from '../agent/agent-settings.ts';
 import { optionWarnings } from '../agent/agent-warnings.ts';
-import { answerBalancers } from '../agent/run-agent.ts';
+import { serveHealthChecks } from '../agent/run-agent.ts';
 import { haproxyLines } from '../haproxy-set-up.ts';
 import { operatorOf } from '../operator.ts';
 import { type AgentFiles, planAgentFiles } from './agent-files.ts';
-import { givenToken } from './given-token.ts';
+import { readToken } from './given-token.ts';
 import type { Token } from './token.ts';
 
 export interface JoinOptions {
@@ -57,7 +57,7 @@ export interface JoinOptions {
   readonly options: readonly string[];
 }
 
-interface Joining {
+interface JoinContext {
   readonly context: Context;
   readonly machine: Machine;
   readonly client: Client;
@@ -71,15 +71,15 @@ const serviceMsMax = 10_000;
 const startMsMax = 90_000;
 /** `join` doesn't wait out a soak period longer than this. */
 const soakMsMax = 120_000;
-const lookMs = 1_000;
-const never = new AbortController().signal;
+const pollMs = 1_000;
+const neverAborted = new AbortController().signal;
 
 export async function join(
   given: Context,
   options: JoinOptions,
   machine: Machine,
 ): Promise<Answer> {
-  const token = await givenToken(given.io, options.token);
+  const token = await readToken(given.io, options.token);
   requireRoot(machine);
   await requireUnit(machine, agentUnit);
   const words = [
@@ -102,7 +102,7 @@ export async function join(
     const joining = { context, machine, settings, client, operator: await operatorOf(client) };
     const policy = await policyOf(joining, token);
     const wasRegistered = await checkIdentity(joining, planned.options.stateDir);
-    return Changes.make(machine, async (changes) => {
+    return HostChanges.make(machine, async (changes) => {
       if (wasActive) changes.onFailure(() => machine.run('systemctl', 'restart', agentUnit));
       for (const file of planned.files) await changes.write(file);
       if (!wasActive && settings.host.trialBoot)
@@ -137,8 +137,8 @@ async function checkService(
     );
   }
   const check = parseCheck(serves);
-  const context = { env: {}, timeoutMs: serviceMsMax, signal: never };
-  for (const end = Date.now() + serviceMsMax; ; await sleep(lookMs)) {
+  const context = { env: {}, timeoutMs: serviceMsMax, signal: neverAborted };
+  for (const end = Date.now() + serviceMsMax; ; await sleep(pollMs)) {
     const result = await runCheck(check, context);
     if (result.isGreen) break;
     if (Date.now() >= end)
@@ -148,13 +148,13 @@ async function checkService(
   }
   if (!triesPort) return;
   const tried = new AbortController();
-  await answerBalancers(new LinuxHost({ ...options, install: undefined }), tried.signal).finally(
+  await serveHealthChecks(new LinuxHost({ ...options, install: undefined }), tried.signal).finally(
     () => tried.abort(),
   );
 }
 
 function systemOf({ io }: Context): Parameters<typeof whyNoTrials>[0] {
-  return { root: '/', env: { ...io.env }, signal: never };
+  return { root: '/', env: { ...io.env }, signal: neverAborted };
 }
 
 /**
@@ -172,7 +172,7 @@ async function checkPrograms({ host }: AgentSettings, context: Context): Promise
 }
 
 /** @throws Error with the next step if the token does not work. */
-async function policyOf({ operator, settings }: Joining, token: Token): Promise<GroupPolicy> {
+async function policyOf({ operator, settings }: JoinContext, token: Token): Promise<GroupPolicy> {
   const onUnreadable = (group: string, why: string): void => {
     if (group === settings.group) throw new Error(printableText(`${group} cannot be read: ${why}`));
   };
@@ -183,7 +183,7 @@ async function policyOf({ operator, settings }: Joining, token: Token): Promise<
         'the store rejected this token, which may have been replaced; to print the current one, rerun "lockstep reboot init" on the host where it first ran',
       );
     }
-    if (!isSilence(error)) throw error;
+    if (!isUnanswered(error)) throw error;
     throw new Error(
       `cannot reach the store at ${token.endpoints}; check that it is running and that no firewall blocks that port\n  ${error.message}`,
     );
@@ -194,7 +194,7 @@ async function policyOf({ operator, settings }: Joining, token: Token): Promise<
 }
 
 /** @returns whether the host is registered. @throws Error if another machine has its id. */
-async function checkIdentity(joining: Joining, stateDirectory: string): Promise<boolean> {
+async function checkIdentity(joining: JoinContext, stateDirectory: string): Promise<boolean> {
   const known = await statusOf(joining);
   if (known === undefined) return false;
   const { credential } = await StateDirectory.inspect(stateDirectory);
@@ -209,17 +209,17 @@ async function checkIdentity(joining: Joining, stateDirectory: string): Promise<
   );
 }
 
-async function statusOf({ operator, settings }: Joining): Promise<HostStatus | undefined> {
+async function statusOf({ operator, settings }: JoinContext): Promise<HostStatus | undefined> {
   return (await operator.status()).hosts.find(({ id }) => id === settings.id);
 }
 
 /** Returns the lease of the agent that counts as running on this host. */
-async function leaseOf({ client, settings }: Joining): Promise<string | undefined> {
+async function leaseOf({ client, settings }: JoinContext): Promise<string | undefined> {
   return (await client.get(new FleetKeys().alive(settings.id)))?.lease;
 }
 
 /** A host without an agent would count as down. */
-async function leave(joining: Joining): Promise<void> {
+async function leave(joining: JoinContext): Promise<void> {
   if ((await statusOf(joining)) === undefined) return;
   await joining.operator.decommission(joining.settings.id, 'it failed to join');
 }
@@ -236,7 +236,7 @@ async function restart(machine: Machine): Promise<void> {
  * @throws Error with the reason why the host is not up.
  */
 async function untilUp(
-  joining: Joining,
+  joining: JoinContext,
   policy: GroupPolicy,
   earlierLease: string | undefined,
 ): Promise<HostStatus> {
@@ -245,16 +245,16 @@ async function untilUp(
   const end = Date.now() + Math.min(soakMs, soakMsMax) + startMsMax;
   const system = new LinuxHost({ root: settings.host.root, env: { ...context.io.env } });
   let isAnnounced = false;
-  for (; ; await sleep(lookMs)) {
+  for (; ; await sleep(pollMs)) {
     const isEarlier = earlierLease !== undefined && (await leaseOf(joining)) === earlierLease;
     const host = isEarlier ? undefined : await statusOf(joining);
     if (host?.isAlive === true) {
       // The boot may wait for the script that runs this command.
-      const isBooting = !(await system.isReady(never)).isGreen;
+      const isBooting = !(await system.isReady(neverAborted)).isGreen;
       const isSlow = soakMs > soakMsMax && host.unfit === undefined;
       // The checks pass. The balancer may be changed after this command.
-      const isLeftOut = host.unfitCause !== undefined;
-      if (!isDown(host) || host.grant !== undefined || isBooting || isSlow || isLeftOut)
+      const isOutOfRotation = host.unfitCause !== undefined;
+      if (!isDown(host) || host.grant !== undefined || isBooting || isSlow || isOutOfRotation)
         return host;
       if (!isAnnounced && context.output === 'simple')
         warn(
@@ -269,7 +269,7 @@ async function untilUp(
   }
 }
 
-interface Outcome {
+interface JoinResult {
   readonly host: HostStatus;
   readonly policy: GroupPolicy;
   readonly written: readonly string[];
@@ -279,7 +279,7 @@ interface Outcome {
 async function answerOf(
   settings: AgentSettings,
   { options, replaced }: AgentFiles,
-  { host, policy, written, isChanged }: Outcome,
+  { host, policy, written, isChanged }: JoinResult,
 ): Promise<Answer> {
   const { id, name, group } = settings;
   const { serves, drainCommand } = settings.host;
@@ -291,7 +291,7 @@ async function answerOf(
     ...written.map((path) => `wrote ${path}`),
     `${name} ${state} in group ${group}${isChanged ? '' : '; nothing was changed'}`,
     ...(host.state === 'waiting' ? ['It has a pending update and is waiting for a slot.'] : []),
-    ...missingLines(host, settings, policy),
+    ...balancerSetupLines(host, settings, policy),
   ];
   const warnings = [
     ...(replaced === undefined ? [] : [`the previous agent options were: ${replaced}`]),
@@ -309,7 +309,7 @@ async function answerOf(
 }
 
 /** Explains what still has to be configured on the load balancer. */
-function missingLines(
+function balancerSetupLines(
   { unknownNeed, unfit }: HostStatus,
   { host }: AgentSettings,
   { balancers }: GroupPolicy,

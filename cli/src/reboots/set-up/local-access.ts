@@ -1,7 +1,7 @@
 /** Lets `reboot` commands work without options on a host that `init` or `join` has set up. */
 import { existsSync, readFileSync } from 'node:fs';
 import { type Paths, pathsBelow } from '../../set-up/paths.ts';
-import { markIn, variablesIn } from '../../set-up/settings-file.ts';
+import { markerIn, variablesIn } from '../../set-up/settings-file.ts';
 import { UsageError } from '../../shell/index.ts';
 import { withKnownMembers } from '../agent/known-members.ts';
 
@@ -23,7 +23,7 @@ export function localAccess(paths: Paths = pathsBelow('/')): LocalAccess | undef
     try {
       const text = readFileSync(path, 'utf8');
       // The store of `member init` may have no fleet, and the agent may use another store.
-      if (markIn(text)?.startsWith('reboot') !== true) continue;
+      if (markerIn(text)?.startsWith('reboot') !== true) continue;
       const variables = variablesIn(text);
       const endpoints = withKnownMembers(
         variables.LOCKSTEP_ENDPOINTS?.split(',') ?? [],

@@ -1,9 +1,9 @@
 import { tlsSanOption } from '../../set-up/tls-san-option.ts';
-import { repeated, verb } from '../../shell/index.ts';
+import { repeated, defineCommand } from '../../shell/index.ts';
 import { agentOptions } from '../agent/agent-options.ts';
 
-export const setUpVerbs = [
-  verb({
+export const setupCommands = [
+  defineCommand({
     usage: 'init',
     summary: 'set up a fleet and print the command for adding hosts',
     place: 'first',
@@ -36,7 +36,7 @@ lockstep reboot init --notify https://chat.example/hooks/reboots --dry-run`,
       return init(context, options, thisMachine(context.io.env));
     },
   }),
-  verb({
+  defineCommand({
     usage: 'join <token> [options...]',
     shownUsage: '<token> [options] [-- AGENT OPTIONS]',
     summary: 'add this host to the fleet',

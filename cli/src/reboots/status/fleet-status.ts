@@ -36,7 +36,7 @@ import { hostsWith } from '../labels.ts';
 import { operatorOf, withOperator } from '../operator.ts';
 import { statusLines } from './status-lines.ts';
 
-interface Shown {
+interface StatusFilter {
   readonly labels: Labels | undefined;
   readonly group: string | undefined;
   readonly host: string | undefined;
@@ -45,7 +45,7 @@ interface Shown {
 /** The maximum number of hosts to show for each group, unless --group selects a single one. */
 const shownMax = 10;
 
-export async function readStatus(context: Context, given: Shown): Promise<Answer> {
+export async function readStatus(context: Context, given: StatusFilter): Promise<Answer> {
   const [status, host] = await withOperator(context, async (operator, client) => {
     const id = given.host === undefined ? undefined : await operator.idOf(given.host);
     const status = await operator.status();
@@ -59,7 +59,7 @@ export async function readStatus(context: Context, given: Shown): Promise<Answer
   return {
     json: () => jsonOf(status, shown),
     text: () => `${linesOf(context, status, shown).join('\n')}\n`,
-    table: () => statusTables(filtered(status, shown)),
+    table: () => statusTables(filterStatus(status, shown)),
   };
 }
 
@@ -70,7 +70,7 @@ export async function readPatchReport(
   const status = await withOperator(context, async (operator, client) =>
     withCoordinator(client, await operator.status()),
   );
-  const report = patchReport(filtered(status, { group, labels: undefined, host: undefined }));
+  const report = patchReport(filterStatus(status, { group, labels: undefined, host: undefined }));
   const lines = patchLines(report, group === undefined ? shownMax : Number.POSITIVE_INFINITY);
   return {
     json: report,
@@ -79,7 +79,7 @@ export async function readPatchReport(
   };
 }
 
-export function followStatus(context: Context, given: Shown): Promise<number> {
+export function followStatus(context: Context, given: StatusFilter): Promise<number> {
   return untilStopped(context, async (client, signal) => {
     const operator = await operatorOf(client);
     const host = given.host === undefined ? undefined : await operator.idOf(given.host, { signal });
@@ -92,7 +92,7 @@ export function followStatus(context: Context, given: Shown): Promise<number> {
 async function watchStatus(
   context: Context,
   operator: Operator,
-  shown: Shown,
+  shown: StatusFilter,
   signal: AbortSignal,
 ): Promise<void> {
   const { io, output } = context;
@@ -101,7 +101,7 @@ async function watchStatus(
   const changes = new StatusChanges();
   const changedLines = (status: FleetStatus): string[] =>
     changes
-      .linesOf(filtered(status, shown))
+      .linesOf(filterStatus(status, shown))
       .map((line) => `${utcTime(status.at)}  ${printableText(line)}`);
   let last = '';
   const changedJson = (status: FleetStatus): object[] => {
@@ -124,7 +124,7 @@ async function watchStatus(
   }
 }
 
-function linesOf({ io }: Context, status: FleetStatus, shown: Shown): string[] {
+function linesOf({ io }: Context, status: FleetStatus, shown: StatusFilter): string[] {
   if (shown.host !== undefined) {
     const host = hostIn(status, shown.host);
     const group = status.groups.find(({ name }) => name === host.group);
@@ -133,7 +133,7 @@ function linesOf({ io }: Context, status: FleetStatus, shown: Shown): string[] {
   const colours = coloursOf(io);
   const isShort = shown.group === undefined && shown.labels === undefined;
   const max = isShort ? shownMax : Number.POSITIVE_INFINITY;
-  return statusLines(filtered(status, shown), { colours, shownMax: max });
+  return statusLines(filterStatus(status, shown), { colours, shownMax: max });
 }
 
 interface OneHost {
@@ -143,15 +143,15 @@ interface OneHost {
 }
 type JsonStatus = FleetStatus | OneHost;
 
-function jsonOf(status: FleetStatus, shown: Shown): JsonStatus {
-  if (shown.host === undefined) return filtered(status, shown);
+function jsonOf(status: FleetStatus, shown: StatusFilter): JsonStatus {
+  if (shown.host === undefined) return filterStatus(status, shown);
   const host = hostIn(status, shown.host);
   const group = status.groups.find(({ name }) => name === host.group);
   return { at: status.at, host, group };
 }
 
 /** Returns the status of the selected group or host only, plus any fleet-wide wait reasons. */
-function filtered(all: FleetStatus, { group, host, labels }: Shown): FleetStatus {
+function filterStatus(all: FleetStatus, { group, host, labels }: StatusFilter): FleetStatus {
   const status = labels === undefined ? all : withLabels(all, labels);
   if (host !== undefined) {
     const one = hostIn(status, host);

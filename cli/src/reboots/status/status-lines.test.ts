@@ -25,9 +25,9 @@ function linesOf(hosts: readonly string[], others: Readonly<Record<string, unkno
 }
 
 test('a group that waits for its window names the command that opens it', () => {
-  const cure = '  for an urgent update: lockstep reboot groups open web --reason WHY';
-  assert.ok(linesOf(['a']).includes(cure));
-  assert.ok(!linesOf([]).includes(cure), 'no host waits');
+  const remedy = '  for an urgent update: lockstep reboot groups open web --reason WHY';
+  assert.ok(linesOf(['a']).includes(remedy));
+  assert.ok(!linesOf([]).includes(remedy), 'no host waits');
 });
 
 test('only hosts that wait for the reason of their group refer to it', () => {

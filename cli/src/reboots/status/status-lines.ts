@@ -28,7 +28,7 @@ import {
   problemText,
   showLimit,
 } from '@lockstep/reboot-coordinator/internal/policy';
-import { type Colours, counted, printableText } from '../../shell/index.ts';
+import { type Colours, pluralize, printableText } from '../../shell/index.ts';
 
 export interface StatusView {
   readonly colours: Colours;
@@ -72,8 +72,8 @@ function fleetLines(status: FleetStatus, { colours }: StatusView): string[] {
   const hostsWith = (kind: HostProblem['kind']): number =>
     hosts.filter(({ problems }) => firstOf(problems, kind)).length;
   const parts = [
-    counted(hosts.length, 'host'),
-    counted(groups.length, 'group'),
+    pluralize(hosts.length, 'host'),
+    pluralize(groups.length, 'group'),
     `${holding} holding a slot`,
     `${waiting} waiting`,
     ...(down === 0 ? [] : [colours.red(`${down} down`)]),
@@ -97,7 +97,7 @@ function fleetLines(status: FleetStatus, { colours }: StatusView): string[] {
   const notes = [...undelivered, ...inEffect.map(({ message }) => message), ...warnings];
   return [
     ...lines,
-    ...blockLines(blocks, hosts, at, colours),
+    ...waitReasonLines(blocks, hosts, at, colours),
     ...notes.map((note) => colours.yellow(printableText(`  ${note}`))),
     ...versionBlocks
       .filter(isDormant)
@@ -117,7 +117,7 @@ function groupLines(
   const notUp = group.taken > group.slots ? group.taken - holders.length : 0;
   const parts = [
     `${group.taken} of ${group.slots} slots in use${notUp > 0 ? ` (${notUp} by hosts that are not up)` : ''}`,
-    counted(group.hosts, 'host'),
+    pluralize(group.hosts, 'host'),
     // A separate line describes the closed window.
     group.opening?.isOpen === false ? 'closed' : openingText(group, at),
     ...(group.isBreakerOpen ? [colours.red('halted')] : []),
@@ -131,8 +131,8 @@ function groupLines(
     lines.push(colours.yellow(printableText(`  ${group.heldBack}`)));
   const unseen = firstOf(group.problems, 'unseen-balancer');
   if (unseen !== undefined) lines.push(printableText(`  ${problemText(unseen)}`));
-  lines.push(...blockLines(group.blocks, hosts, at, colours));
-  lines.push(...aligned(holders.map((host) => holderCells(host, at))));
+  lines.push(...waitReasonLines(group.blocks, hosts, at, colours));
+  lines.push(...alignColumns(holders.map((host) => holderCells(host, at))));
   const waiting = hosts.filter(({ state }) => state === 'waiting');
   if (waiting.length > 0 && group.blocks.some(({ kind }) => kind === 'window_closed')) {
     const name = printableText(group.name);
@@ -141,12 +141,12 @@ function groupLines(
   const shown = waiting.slice(0, shownMax);
   const above = new Set(status.versionBlocks?.map(({ message }) => message));
   lines.push(
-    ...aligned(
+    ...alignColumns(
       shown.map((host) => {
         const own = ownReasons(status, host).filter(({ message }) => !above.has(message));
         const reasons = own.map((block) => reasonText(block, at));
-        const red = firstOf(host.problems, 'red');
-        if (red !== undefined) reasons.unshift(red.why);
+        const unhealthy = firstOf(host.problems, 'red');
+        if (unhealthy !== undefined) reasons.unshift(unhealthy.why);
         // A manual reboot does not wait for a window.
         if ((host.whyNot ?? []).length > own.length) reasons.push('see above');
         const place = host.position === undefined ? '-' : `${host.position}.`;
@@ -156,14 +156,14 @@ function groupLines(
     ),
   );
   if (waiting.length > shown.length) {
-    lines.push(`  and ${waiting.length - shown.length} more waiting: ${more(group)}`);
+    lines.push(`  and ${waiting.length - shown.length} more waiting: ${showMoreHint(group)}`);
   }
   // Holders and waiting hosts may be down, too.
   const isShownAbove = ({ grant, state }: HostStatus) => grant !== undefined || state === 'waiting';
   const down = hosts.filter((host) => isDown(host) && !isShownAbove(host));
   const shownDown = down.slice(0, shownMax);
   lines.push(
-    ...aligned(
+    ...alignColumns(
       shownDown.map((host) => {
         const notes = [downText(host, at), cureText(host)].filter((text) => text !== '');
         return ['down', hostName(host), notes.join('; ')];
@@ -172,7 +172,7 @@ function groupLines(
     ),
   );
   if (down.length > shownDown.length) {
-    lines.push(`  and ${down.length - shownDown.length} more down: ${more(group)}`);
+    lines.push(`  and ${down.length - shownDown.length} more down: ${showMoreHint(group)}`);
   }
   lines.push(...refusedLines(status, group, hosts, view));
   return [
@@ -198,8 +198,8 @@ function refusedLines(
     .flatMap((host) => refusalTexts(host, at).map((text) => ['refused', hostName(host), text]));
   const rest = refused.length - shownMax;
   return [
-    ...aligned(rows, colours.yellow),
-    ...(rest > 0 ? [`  and ${rest} more with rejected agents: ${more(group)}`] : []),
+    ...alignColumns(rows, colours.yellow),
+    ...(rest > 0 ? [`  and ${rest} more with rejected agents: ${showMoreHint(group)}`] : []),
   ];
 }
 
@@ -228,12 +228,12 @@ function idleLines(
   const rest = hosts.length - shown.length;
   const what = held.length > shown.length ? 'with no reboot request' : 'with no reboot needed';
   return [
-    ...aligned(rows),
-    ...(rest === 0 ? [] : [`  ${rest} ${held.length === 0 ? '' : 'more '}${what}: ${more(group)}`]),
+    ...alignColumns(rows),
+    ...(rest === 0 ? [] : [`  ${rest} ${held.length === 0 ? '' : 'more '}${what}: ${showMoreHint(group)}`]),
   ];
 }
 
-function blockLines(
+function waitReasonLines(
   blocks: FleetStatus['blocks'],
   hosts: readonly HostStatus[],
   at: number,
@@ -242,7 +242,7 @@ function blockLines(
   return blocks.map((block) => yellow(printableText(`  ${blockText(block, hosts, at)}`)));
 }
 
-function more({ name }: GroupStatus): string {
+function showMoreHint({ name }: GroupStatus): string {
   return `lockstep reboot status --group ${printableText(name)}`;
 }
 
@@ -258,7 +258,7 @@ function holderCells(host: HostStatus, at: number): string[] {
 }
 
 /** Indents rows, and pads all columns except the last. */
-function aligned(
+function alignColumns(
   rows: readonly (readonly string[])[],
   colourFirst: (text: string) => string = (text) => text,
 ): string[] {

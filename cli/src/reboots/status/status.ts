@@ -1,8 +1,8 @@
-import { repeated, UsageError, verb } from '../../shell/index.ts';
+import { repeated, UsageError, defineCommand } from '../../shell/index.ts';
 import { once } from '../option-values.ts';
 
-export const statusVerbs = [
-  verb({
+export const statusCommands = [
+  defineCommand({
     usage: 'status [host]',
     summary: "print each group's hosts and what is blocking them",
     place: 'first',
@@ -39,7 +39,7 @@ lockstep reboot status --watch`,
       return watch ? followStatus(context, shown) : readStatus(context, shown);
     },
   }),
-  verb({
+  defineCommand({
     usage: 'patched',
     summary: 'check whether any host still needs a reboot',
     description:

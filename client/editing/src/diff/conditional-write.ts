@@ -10,8 +10,8 @@ import {
 import { describedFolder, historyOf } from '@lockstep/client/internal';
 import { arrayFromBytes, type ByteString, bytesFromArray } from '@lockstep/client/protocol';
 import { bytesOfText } from '../bytes.ts';
-import { listed, printable } from '../printable.ts';
-import { type Change, type Plan, recordsAmong, scanAll, writeOf } from './diff.ts';
+import { shortList, printable } from '../printable.ts';
+import { type Change, type Plan, recordFilterFor, scanAll, writeOf } from './diff.ts';
 import { batchesOf, guardedBytesMax, isLarge, sizeOf } from './transactions.ts';
 
 const conditionBytesMax = 32 * 1024;
@@ -142,7 +142,7 @@ export class GuardedWrite {
   }
 
   /** Returns true if the key holds a shape that may define the type of a key in the plan. */
-  #typesAChange(key: ByteString): boolean {
+  #affectsTypes(key: ByteString): boolean {
     const folder = describedFolder(key);
     return (
       folder !== undefined &&
@@ -162,7 +162,7 @@ export class GuardedWrite {
       [...this.#expected].flatMap(([key, revision]) => (revision === 0 ? [] : [key])),
     );
     const modified: string[] = [];
-    const isRecord = recordsAmong(selectors);
+    const isRecord = recordFilterFor(selectors);
     for await (const current of scanAll(this.#client, selectors, at, true)) {
       const key = bytesFromArray(current.keyBytes);
       const expected = this.#expected.get(key);
@@ -170,7 +170,7 @@ export class GuardedWrite {
       const isOther = expected === undefined && current.modRevision > this.#revision;
       const isSetting = !isRecord({ key: current.keyBytes, value: new Uint8Array() });
       const matters = isOther
-        ? this.#typesAChange(key) ||
+        ? this.#affectsTypes(key) ||
           (isSetting && includes({ type: 'delete', current, target: undefined }))
         : expected !== undefined && expected !== current.modRevision;
       if (isOther) others.push(key);
@@ -185,7 +185,7 @@ export class GuardedWrite {
     this.#revision = at.revision;
     if (modified.length === 0) return others;
     throw new Error(
-      `the store has changed since the diff was shown:\n  ${listed(modified, '\n  ')}`,
+      `the store has changed since the diff was shown:\n  ${shortList(modified, '\n  ')}`,
     );
   }
 }
@@ -229,7 +229,7 @@ export async function newValues(
     .map(({ key }) => printable(key));
   if (modified.length > 0)
     throw new Error(
-      `the new value has changed since the diff was shown: ${listed(modified, ', ')}`,
+      `the new value has changed since the diff was shown: ${shortList(modified, ', ')}`,
     );
   return changes.map((change) => change.interim ?? values.get(change));
 }

@@ -1,12 +1,12 @@
 import { type Client, DeniedError, type KeyValue } from '@lockstep/client';
 import { noLease, schemaKeyStart } from '@lockstep/client/protocol';
 import { bytesOfText, compareBytes } from '../bytes.ts';
-import { byName, type Content, merged } from '../entries/entries.ts';
+import { byName, type Content, mergeEntries } from '../entries/entries.ts';
 import {
   currentKey,
   type Folder,
   readEntries,
-  refuseDoubt,
+  requireKnownTypes,
   settingsAmong,
 } from '../entries/read-entries.ts';
 import { writeEntries } from '../entries/write-entries.ts';
@@ -89,18 +89,18 @@ export async function copyComparison(client: Client, request: CopyRequest): Prom
       `${printableText(from)} has no values, so all keys under ${printableText(to)} would be deleted`,
     );
   }
-  refuseDoubt(origin, origin.entries.values());
-  const wanted = { ...copied(origin, now, request), origin };
+  requireKnownTypes(origin, origin.entries.values());
+  const wanted = { ...contentAfterCopy(origin, now, request), origin };
   const schemas = exact ? new Map() : await schemasAfter(client, request, count === 0);
   return withValues(await writeEntries(client, comparison, now, wanted), schemas);
 }
 
 /** Returns the content of the target after a copy. */
-function copied(origin: Folder, now: Folder, { to, exact, deletes }: CopyRequest): Content {
+function contentAfterCopy(origin: Folder, now: Folder, { to, exact, deletes }: CopyRequest): Content {
   if (exact) {
     const name = to.slice(now.prefix.length);
     const renamed = [...origin.entries.values()].map((one) => ({ ...one, name, path: [name] }));
-    return { entries: merged(now.entries, byName(renamed)), forms: now.forms };
+    return { entries: mergeEntries(now.entries, byName(renamed)), forms: now.forms };
   }
   const brought = new Map(origin.forms);
   if (origin.form !== undefined) brought.set('', origin.form);
@@ -111,7 +111,7 @@ function copied(origin: Folder, now: Folder, { to, exact, deletes }: CopyRequest
     const plainNames = [...new Set([...form.plainNames, ...old.plainNames])];
     forms.set(folder, { indent: form.indent, plainNames, isFlat: form.isFlat && old.isFlat });
   }
-  return { entries: merged(now.entries, origin.entries), forms };
+  return { entries: mergeEntries(now.entries, origin.entries), forms };
 }
 
 /**

@@ -64,13 +64,13 @@ export interface Comparison<Pair extends TargetPair = TargetPair> {
    */
   readonly ignoresForm?: boolean | undefined;
   /** A human-readable summary of the changes to shapes. */
-  readonly retyped?: readonly Retyped[] | undefined;
+  readonly retyped?: readonly TypeChange[] | undefined;
   /** Selects the differences to show and write. */
   includes(difference: Difference<Pair>): boolean;
 }
 
 /** A key whose type changes, or a folder whose exported file will be formatted differently. */
-export interface Retyped {
+export interface TypeChange {
   readonly key: string;
   /** For example `text to number`. */
   readonly how: string;
@@ -79,20 +79,20 @@ export interface Retyped {
 }
 
 /** The state that must be unchanged for a write to go ahead. */
-export interface Compared {
+export interface Baseline {
   revision: number;
   /** The revisions of the keys that have their target value already. */
   readonly kept: Map<ByteString, number>;
 }
 
 /** The differences shown to the user, which must still be accurate when they are written. */
-export interface Plan extends Compared {
+export interface Plan extends Baseline {
   readonly comparison: Comparison;
   /** Includes changes to shapes, which users see only as {@link retyped}. */
   readonly changes: readonly Change[];
-  readonly retyped: readonly Retyped[];
+  readonly retyped: readonly TypeChange[];
   readonly transactions: readonly (readonly Change[])[];
-  readonly room: Room;
+  readonly room: RequestLimits;
   /**
    * Identifies the store's history. It changes if the store is replaced, which invalidates the
    * revisions.
@@ -101,7 +101,7 @@ export interface Plan extends Compared {
 }
 
 /** The store's limits for a single request. */
-export interface Room {
+export interface RequestLimits {
   readonly requestBytesMax: number;
   readonly txnOperationsMax: number;
 }
@@ -116,7 +116,7 @@ export function inKeyOrder(selectors: readonly Range[]): Range[] {
  * Returns a predicate that recognizes running programs' state records, which edits must leave
  * alone. Call it in key order.
  */
-export function recordsAmong(selectors: readonly Range[]): (pair: TargetPair) => boolean {
+export function recordFilterFor(selectors: readonly Range[]): (pair: TargetPair) => boolean {
   const filters = selectors.map((range) => ({ range, isRecord: recordFilter(startOf(range)) }));
   return ({ key, value }) => {
     const name = textOf(key) ?? '';
@@ -128,11 +128,11 @@ export function recordsAmong(selectors: readonly Range[]): (pair: TargetPair) =>
 export async function* differencesOf<Pair extends TargetPair>(
   client: Client,
   { selectors, target, includes, revision = 0 }: Comparison<Pair>,
-  compared: Compared = { revision, kept: new Map() },
+  compared: Baseline = { revision, kept: new Map() },
 ): AsyncGenerator<Difference<Pair>, void, undefined> {
   compared.revision = revision;
-  const isRecord = recordsAmong(selectors);
-  for await (const [current, wanted] of sideBySide(
+  const isRecord = recordFilterFor(selectors);
+  for await (const [current, wanted] of joinByKey(
     scanAll(client, selectors, compared),
     ({ keyBytes }) => keyBytes,
     target.pairs(),
@@ -172,12 +172,12 @@ function differenceOf<Pair extends TargetPair>(
 }
 
 /** Yields the items of each key from two inputs, which must be in byte order of their keys. */
-export async function* sideBySide<Left, Right extends TargetPair>(
+export async function* joinByKey<Left, Permission extends TargetPair>(
   lefts: AsyncIterable<Left> | Iterable<Left>,
   keyOf: (left: Left) => Uint8Array,
-  rights: AsyncIterable<Right>,
-): AsyncGenerator<readonly [Left | undefined, Right | undefined], void, undefined> {
-  const others = rights[Symbol.asyncIterator]();
+  permissions: AsyncIterable<Permission>,
+): AsyncGenerator<readonly [Left | undefined, Permission | undefined], void, undefined> {
+  const others = permissions[Symbol.asyncIterator]();
   try {
     let right = await next(others);
     for await (const left of lefts) {
@@ -221,7 +221,7 @@ export function withValues<Pair extends TargetPair>(
     ],
     target: {
       async *pairs() {
-        for await (const [key, pair] of sideBySide(keys, (one) => one, target.pairs())) {
+        for await (const [key, pair] of joinByKey(keys, (one) => one, target.pairs())) {
           const value = key && ownValue(key);
           if (key === undefined) yield pair as Pair;
           else if (value !== undefined) yield { key, value };
@@ -241,7 +241,7 @@ export function keyIn({ current, target }: Difference): Uint8Array {
   return current?.keyBytes ?? target?.key ?? new Uint8Array();
 }
 
-export function isOfShape({ key }: Pick<Change, 'key'>): boolean {
+export function isShapeChange({ key }: Pick<Change, 'key'>): boolean {
   return describedFolder(textOf(key) ?? '') !== undefined;
 }
 

@@ -2,12 +2,12 @@ import type { Client } from '@lockstep/client';
 import { historyOf } from '@lockstep/client/internal';
 import {
   type Change,
-  type Compared,
+  type Baseline,
   type Comparison,
   changeOf,
   type Difference,
   differencesOf,
-  isOfShape,
+  isShapeChange,
   type Plan,
 } from './diff.ts';
 import { transactionsFor } from './transactions.ts';
@@ -18,19 +18,19 @@ export async function planOf(
   comparison: Comparison,
   show: (difference: Difference) => void | Promise<void>,
 ): Promise<Plan> {
-  const compared: Compared = { revision: 0, kept: new Map() };
+  const compared: Baseline = { revision: 0, kept: new Map() };
   const earlier = historyOf(client);
   let changes: Change[] = [];
-  const ofShapes: Difference[] = [];
+  const shapeDiffs: Difference[] = [];
   for await (const difference of differencesOf(client, comparison, compared)) {
     const change = changeOf(difference);
     changes.push(change);
-    if (isOfShape(change)) ofShapes.push(difference);
+    if (isShapeChange(change)) shapeDiffs.push(difference);
     else await show(difference);
   }
   const { retyped = [], ignoresForm } = comparison;
-  if (ignoresForm && retyped.length === 0 && ofShapes.length === changes.length) changes = [];
-  const batches = await transactionsFor(client, changes, ofShapes);
+  if (ignoresForm && retyped.length === 0 && shapeDiffs.length === changes.length) changes = [];
+  const batches = await transactionsFor(client, changes, shapeDiffs);
   return {
     ...compared,
     ...batches,
@@ -43,7 +43,7 @@ export async function planOf(
 
 /** Returns for example "2 keys to add, 1 to delete". */
 export function summary({ changes, retyped }: Pick<Plan, 'changes' | 'retyped'>): string {
-  const ofValues = changes.filter((change) => !isOfShape(change));
+  const ofValues = changes.filter((change) => !isShapeChange(change));
   const parts = (['add', 'change', 'delete'] as const).flatMap((type) => {
     const count =
       ofValues.filter((change) => change.type === type).length +

@@ -29,22 +29,22 @@ import {
   type Content,
   type Entries,
   isSameKind,
-  merged,
-  only,
-  reordered,
+  mergeEntries,
+  filterEntries,
+  reorderedSections,
   typedValue,
 } from '../entries/entries.ts';
 import { currentKey, type Folder, readEntries, settingsAmong } from '../entries/read-entries.ts';
 import { writeEntries } from '../entries/write-entries.ts';
-import { listed, printable, printableText, textOf } from '../printable.ts';
+import { shortList, printable, printableText, textOf } from '../printable.ts';
 import {
   type Comparison,
   type Difference,
-  isOfShape,
+  isShapeChange,
   keyIn,
   type Range,
-  recordsAmong,
-  sideBySide,
+  recordFilterFor,
+  joinByKey,
   type Target,
   withValues,
 } from './diff.ts';
@@ -92,9 +92,9 @@ export async function revertComparison(
   const keyOf = (name: string): Uint8Array => bytesOfText(origin.prefix + name);
   if (until === undefined) {
     target.noteDoubt(origin, now.folder, () => true);
-    const staying = only(now.folder.entries, ({ name }) => target.hasForgotten(keyOf(name)));
+    const staying = filterEntries(now.folder.entries, ({ name }) => target.hasForgotten(keyOf(name)));
     const forms = new Map([...(staying.size > 0 ? now.folder.forms : []), ...origin.forms]);
-    const entries = withStaying(origin.entries, staying, now.folder.entries);
+    const entries = withKeptEntries(origin.entries, staying, now.folder.entries);
     return writeEntries(client, comparison, now.folder, { entries, forms, origin });
   }
   const changed = new PastKeys(new KeyHistory(client), { ...request, moment: until });
@@ -106,7 +106,7 @@ export async function revertComparison(
     await keysOfOthers(client, request),
   );
   const schemas = await schemasToUndo(client, request, revision);
-  if (undone.size + schemas.size + reordered(origin.entries, after.folder.entries).length === 0)
+  if (undone.size + schemas.size + reorderedSections(origin.entries, after.folder.entries).length === 0)
     throw new Error(
       'that change did not affect these keys; list their revisions with "lockstep history KEY"',
     );
@@ -136,10 +136,10 @@ export async function revertComparison(
 }
 
 /** Adds the kept entries to the earlier ones, in their current positions. */
-function withStaying(earlier: Entries, staying: Entries, now: Entries): Entries {
+function withKeptEntries(earlier: Entries, staying: Entries, now: Entries): Entries {
   if (staying.size === 0) return earlier;
   const places = [...now.keys()].flatMap((name) => staying.get(name) ?? earlier.get(name) ?? []);
-  return merged(byName(places), earlier);
+  return mergeEntries(byName(places), earlier);
 }
 
 /** Returns the current content with the change from `before` to `after` undone. */
@@ -165,8 +165,8 @@ function withoutChange(
       (entry) => restored.get(entry.name) ?? (isUndone(entry.name) ? [] : entry),
     ),
   );
-  const hasLaterOrder = reordered(after.entries, now.entries).length > 0;
-  const entries = hasLaterOrder ? merged(restored, present) : merged(present, restored);
+  const hasLaterOrder = reorderedSections(after.entries, now.entries).length > 0;
+  const entries = hasLaterOrder ? mergeEntries(restored, present) : mergeEntries(present, restored);
   const used = new Set([...entries.values()].map(({ document }) => document));
   const forms = new Map(now.forms);
   for (const folder of new Set([...before.forms.keys(), ...after.forms.keys()])) {
@@ -257,10 +257,10 @@ async function* eventsOfChange(
 
 /** @throws Error unless all of the keys are shapes. */
 function refuseChangedAgain(keys: readonly Uint8Array[]): void {
-  const ofValues = keys.filter((key) => !isOfShape({ key }));
+  const ofValues = keys.filter((key) => !isShapeChange({ key }));
   if (ofValues.length === 0) return;
   throw new Error(
-    `nothing was written because these keys have been modified since that change: ${listed(ofValues.map(printable), ', ')}`,
+    `nothing was written because these keys have been modified since that change: ${shortList(ofValues.map(printable), ', ')}`,
   );
 }
 
@@ -274,7 +274,7 @@ async function keysToUndo(
   const isEqual = (one?: Uint8Array, other?: Uint8Array): boolean =>
     one && other ? compareBytes(one, other) === 0 : one === other;
   const changed = new Map<ByteString, readonly [Uint8Array | undefined, Uint8Array | undefined]>();
-  for await (const [old, recent] of sideBySide(before.pairs(), ({ key }) => key, after.pairs())) {
+  for await (const [old, recent] of joinByKey(before.pairs(), ({ key }) => key, after.pairs())) {
     const { key, lease } = old ?? (recent as StoredPair);
     if (
       lease === noLease &&
@@ -308,7 +308,7 @@ class PastKeys implements Target<StoredPair> {
   }
 
   async *pairs(): AsyncGenerator<StoredPair, void, undefined> {
-    const isRecord = recordsAmong([this.#request.selector]);
+    const isRecord = recordFilterFor([this.#request.selector]);
     for await (const chunk of this.#chunks(this.#request.selector)) {
       this.#check(chunk);
       for (const { keyBytes: key, valueBytes: value, lease, createRevision } of chunk.kvs) {
@@ -330,7 +330,7 @@ class PastKeys implements Target<StoredPair> {
     const values = new Map(await settingsAmong(this.pairs(), selector));
     const needsTypes = ![...values.values()].every(isAlwaysText);
     for (const kv of this.#unknown.values()) {
-      const shape = isOfShape({ key: kv.keyBytes }) ? await this.#withValue(kv) : undefined;
+      const shape = isShapeChange({ key: kv.keyBytes }) ? await this.#withValue(kv) : undefined;
       if (shape !== undefined) values.set(shape.key, shape.value);
     }
     const folder = await readEntries(selector, values, async (key) => {
@@ -350,7 +350,7 @@ class PastKeys implements Target<StoredPair> {
   /** Warns if a value gets its old bytes back, but its type is in a shape that the user cannot read. */
   noteDoubt(past: Folder, now: Folder, isReverted: (name: string) => boolean): void {
     const { prefix, entries, hidden } = past;
-    const untyped = only(entries, ({ kind }) => kind === unknownKind);
+    const untyped = filterEntries(entries, ({ kind }) => kind === unknownKind);
     const values = new Map([...untyped].map(([name, { text }]) => [name, text]));
     const createRevisionOf = (name: string): number =>
       this.#createRevisions.get(prefix + name) ?? 0;
@@ -412,7 +412,7 @@ class PastKeys implements Target<StoredPair> {
   #startsAt({ keyBytes: key, modRevision }: KeyValue): void {
     this.#forgotten(
       `the history of ${printable(key)} starts at revision ${modRevision}`,
-      isOfShape({ key })
+      isShapeChange({ key })
         ? ', so the types from that revision are used'
         : ', so it is left unchanged',
     );

@@ -12,27 +12,27 @@ import { limitsOf } from '@lockstep/client/internal';
 import { bytesFromArray, limits, schemaKeyStart } from '@lockstep/client/protocol';
 import { ShapeSteps } from '../entries/shape-steps.ts';
 import { printable } from '../printable.ts';
-import { type Change, type Difference, isOfShape, type Plan, type Room } from './diff.ts';
+import { type Change, type Difference, isShapeChange, type Plan, type RequestLimits } from './diff.ts';
 
 /**
  * For a server that doesn't report its limits. It may be a gateway, which adds operations of its
  * own.
  */
-const usualRoom: Room = { requestBytesMax: limits.requestBytesMax, txnOperationsMax: 120 };
+const defaultLimits: RequestLimits = { requestBytesMax: limits.requestBytesMax, txnOperationsMax: 120 };
 /** The conditions of a large transaction may take six times their size in a request. */
 const largeBytesMax = limits.frameBytesMax - 256 * 1024;
 
-export async function roomAt(client: Client): Promise<Room> {
-  return (await limitsOf(client)) ?? usualRoom;
+export async function readLimits(client: Client): Promise<RequestLimits> {
+  return (await limitsOf(client)) ?? defaultLimits;
 }
 
 /** Reserves space for conditions on other keys. */
-export function guardedBytesMax({ requestBytesMax }: Room): number {
+export function guardedBytesMax({ requestBytesMax }: RequestLimits): number {
   return requestBytesMax - Math.min(64 * 1024, requestBytesMax / 8);
 }
 
 /** Returns the size of the largest value of a key that fits in a transaction with its guard. */
-export function valueBytesMax(key: Uint8Array, { requestBytesMax }: Room): number {
+export function valueBytesMax(key: Uint8Array, { requestBytesMax }: RequestLimits): number {
   return requestBytesMax - sizeOf([{ key, bytes: 0 }]);
 }
 
@@ -43,7 +43,7 @@ export function sizeOf(changes: readonly Pick<Change, 'key' | 'bytes'>[]): numbe
   return changes.reduce((sum, { key, bytes }) => sum + 3 * key.length + bytes, 0);
 }
 
-export function isLarge(changes: readonly Change[], room: Room): boolean {
+export function isLarge(changes: readonly Change[], room: RequestLimits): boolean {
   return changes.length > room.txnOperationsMax || sizeOf(changes) > room.requestBytesMax;
 }
 
@@ -54,9 +54,9 @@ export function isLarge(changes: readonly Change[], room: Room): boolean {
 export async function transactionsFor(
   client: Client,
   changes: readonly Change[],
-  ofShapes: readonly Difference[],
+  shapeDiffs: readonly Difference[],
 ): Promise<Pick<Plan, 'transactions' | 'room'>> {
-  let room = await roomAt(client);
+  let room = await readLimits(client);
   for (const change of changes) refuseTooLarge(change, room);
   const ranked = changes
     .map((change) => ({ change, rank: rankOf(change) }))
@@ -65,8 +65,8 @@ export async function transactionsFor(
   const [first] = ranked;
   if (first === undefined) return { transactions: [], room };
   if (!isLarge(changes, room)) return { transactions: [ranked], room };
-  const takes = (request: Rehearsal): Promise<boolean> =>
-    rehearse(client, first.key, request).then(
+  const accepts = (request: DryRun): Promise<boolean> =>
+    dryRun(client, first.key, request).then(
       () => true,
       (error: unknown) => {
         if (error instanceof DeniedError) return true;
@@ -78,30 +78,30 @@ export async function transactionsFor(
   const fitsLarge =
     changes.length <= limits.largeTxnWritesMax &&
     changes.reduce((sum, { wireBytes }) => sum + wireBytes, 0) <= largeBytesMax;
-  if (fitsLarge && (await takes({ success, large: true }))) return { transactions: [ranked], room };
+  if (fitsLarge && (await accepts({ success, large: true }))) return { transactions: [ranked], room };
   const reads = ranked
     .slice(1, limits.txnOperationsMax)
     .map(({ key }) => op.get(key, { keysOnly: true }));
-  if (room === usualRoom && (await takes({ success: [...success, ...reads] }))) room = limits;
-  return { transactions: batchesOf(ranked, room, ofShapes), room };
+  if (room === defaultLimits && (await accepts({ success: [...success, ...reads] }))) room = limits;
+  return { transactions: batchesOf(ranked, room, shapeDiffs), room };
 }
 
-function refuseTooLarge({ key, bytes }: Change, room: Room): void {
+function refuseTooLarge({ key, bytes }: Change, room: RequestLimits): void {
   const most = valueBytesMax(key, room);
   if (bytes <= most) return;
-  const advice = isOfShape({ key }) ? `; ${divideDocument}` : '';
+  const advice = isShapeChange({ key }) ? `; ${splitFileAdvice}` : '';
   throw new Error(
     `nothing was written: the value of ${printable(key)} is ${bytes} bytes, but the limit is ${most}${advice}`,
   );
 }
 
-const divideDocument =
+const splitFileAdvice =
   'this key lists every name in the file, so import each section separately into its own folder';
 
 /** The error codes that gateways and 1.0 members return for transactions they don't support. */
 const refusals: readonly string[] = ['too_many_operations', 'unsupported', 'invalid_params'];
 
-interface Rehearsal {
+interface DryRun {
   readonly success: readonly Operation<unknown>[];
   readonly large?: true;
 }
@@ -110,21 +110,21 @@ interface Rehearsal {
  * Sends operations under a false condition. The store still checks the operation count and
  * permissions.
  */
-async function rehearse(
+async function dryRun(
   client: Client,
   key: Uint8Array | string,
-  request: Rehearsal,
+  request: DryRun,
 ): Promise<void> {
   await client.txn({ compare: [compare.version(key, '<', 0)], ...request });
 }
 
 /** Returns whether the user may write these keys, without changing one. */
 export async function mayWrite(client: Client, keys: readonly Uint8Array[]): Promise<boolean> {
-  const most = keys.length > 1 ? (await roomAt(client)).txnOperationsMax : 1;
+  const most = keys.length > 1 ? (await readLimits(client)).txnOperationsMax : 1;
   try {
     for (let at = 0; at < keys.length; at += most) {
       const some = keys.slice(at, at + most);
-      await rehearse(client, some[0] ?? '', { success: some.map((key) => op.delete(key)) });
+      await dryRun(client, some[0] ?? '', { success: some.map((key) => op.delete(key)) });
     }
     return true;
   } catch (error) {
@@ -136,8 +136,8 @@ export async function mayWrite(client: Client, keys: readonly Uint8Array[]): Pro
 /** In this order, a renamed key always exists, and no schema is set for a half-written folder. */
 function rankOf(change: Change): number {
   const isSchema = bytesFromArray(change.key).startsWith(schemaKeyStart);
-  if (change.type === 'delete') return isSchema ? 3 : isOfShape(change) ? 5 : 4;
-  return isSchema ? 2 : isOfShape(change) ? 0 : 1;
+  if (change.type === 'delete') return isSchema ? 3 : isShapeChange(change) ? 5 : 4;
+  return isSchema ? 2 : isShapeChange(change) ? 0 : 1;
 }
 
 /**
@@ -146,11 +146,11 @@ function rankOf(change: Change): number {
  */
 export function batchesOf(
   changes: readonly Change[],
-  room: Room,
-  ofShapes: readonly Difference[] = [],
+  room: RequestLimits,
+  shapeDiffs: readonly Difference[] = [],
 ): (readonly Change[])[] {
   if (!isLarge(changes, room)) return changes.length === 0 ? [] : [changes];
-  const steps = new ShapeSteps(changes, ofShapes);
+  const steps = new ShapeSteps(changes, shapeDiffs);
   const batches: Change[][] = [];
   let batch = new Set<Change>();
   let bytes = 0;

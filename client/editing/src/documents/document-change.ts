@@ -22,15 +22,15 @@ import {
   type Content,
   type Entries,
   type Entry,
-  type Form,
+  type FileStyle,
   isSameKind,
-  merged,
-  only,
-  reordered,
+  mergeEntries,
+  filterEntries,
+  reorderedSections,
   sectionsOf,
   typedValue,
 } from '../entries/entries.ts';
-import { type Folder, refuseDoubt } from '../entries/read-entries.ts';
+import { type Folder, requireKnownTypes } from '../entries/read-entries.ts';
 import type { DocumentFormat } from './formats.ts';
 import type { FileContent } from './read-document.ts';
 
@@ -48,7 +48,7 @@ export interface DocumentChange extends Content {
 }
 
 /** @throws DocumentError; Error if a type cannot be determined. */
-export function changeTo(
+export function planImport(
   request: Import,
   now: Folder,
   createRevisionOf: (entry: Entry) => number,
@@ -60,7 +60,7 @@ export function changeTo(
   const untyped = [...now.entries.values()].filter(({ kind }) => kind === unknownKind);
   const mayHaveHiddenTypes = looksImported(untyped.map(createRevisionOf));
   const { imported, equal } = entriesOf(request, now, mayHaveHiddenTypes);
-  const unseen = only(now.entries, (entry) => {
+  const unseen = filterEntries(now.entries, (entry) => {
     if (exported.has(entry.name) || imported.has(entry.name)) return false;
     const outer = sectionsOf(entry.name).flatMap((name) => now.entries.get(name) ?? []);
     // A section that an import replaced with a value must not reappear later.
@@ -70,7 +70,7 @@ export function changeTo(
         (one) => imported.has(one.name) && !(one.document !== undefined && isOlder(entry, one)),
       );
   });
-  const staying = only(now.entries, ({ name }) => {
+  const staying = filterEntries(now.entries, ({ name }) => {
     if (imported.has(name) || unseen.has(name)) return true;
     // When an object stored as a single key changes, it absorbs the keys below it.
     const whole = sectionsOf(name).find((one) => imported.has(one) && hasNames(exported.get(one)));
@@ -89,13 +89,13 @@ export function changeTo(
   }
   // Exported `.env` files are sorted, so ignore the file's order for names that already have a
   // position.
-  const placed = only(
+  const placed = filterEntries(
     staying,
     ({ name, document }) => imported.has(name) && document !== undefined,
   );
   const ordered = format === 'env' ? new Map([...placed, ...imported]) : imported;
   const forms = new Map(now.forms).set('', formAfter(request, now, reshapes));
-  return { entries: merged(staying, ordered), forms, imported, unseen };
+  return { entries: mergeEntries(staying, ordered), forms, imported, unseen };
 }
 
 /**
@@ -118,14 +118,14 @@ function entriesOf(
     // A `.env` file has no types, so it changes none.
     if (format === 'env') {
       const changed = { ...entry, kind: old.kind };
-      if (mayHaveHiddenTypes && old.text !== entry.text) refuseDoubt(now, [changed]);
+      if (mayHaveHiddenTypes && old.text !== entry.text) requireKnownTypes(now, [changed]);
       return changed;
     }
     if (shown === undefined || !isEqualIn(format, shown, value)) return entry;
     equal.add(name);
     // The file may be an export in which this user got the wrong type.
     const dependsOnType = format === 'yaml' || !isSame(shown, valueIn(old.text, textKind));
-    if (mayHaveHiddenTypes && dependsOnType) refuseDoubt(now, [old]);
+    if (mayHaveHiddenTypes && dependsOnType) requireKnownTypes(now, [old]);
     const isGuess = old.kind === unknownKind && now.hidden.length > 0 && !isAlwaysText(old.text);
     const takesKind = !isGuess && isSame(valueIn(old.text, entry.kind), shown);
     return { ...entry, text: old.text, kind: takesKind ? entry.kind : old.kind };
@@ -165,10 +165,10 @@ function isReshaped({ content, format }: Import, now: Folder, imported: Entries)
   if (format === 'env') return false;
   const stored = [now.form, ...now.forms.values()].flatMap((form) => form?.plainNames ?? []);
   if (format === 'yaml' && !hasSameNames(content, [...new Set(stored)])) return true;
-  return reordered(now.entries, imported).length > 0;
+  return reorderedSections(now.entries, imported).length > 0;
 }
 
-function formAfter({ content, format, deletes }: Import, now: Folder, reshapes: boolean): Form {
+function formAfter({ content, format, deletes }: Import, now: Folder, reshapes: boolean): FileStyle {
   const own = now.forms.get('');
   const old = own?.plainNames ?? [];
   const others = deletes ? [] : withoutNamesOf(content.value, old);
@@ -205,13 +205,13 @@ function hasSameNames({ value, plainNames = [] }: FileContent, stored: readonly 
 }
 
 function withoutNamesOf(document: DocumentObject, names: readonly string[]): string[] {
-  const used = names.length === 0 ? undefined : collect(document, new Set());
+  const used = names.length === 0 ? undefined : collectNames(document, new Set());
   return names.filter((name) => !used?.has(name));
 }
 
-function collect(value: DocumentValue, names: Set<string>): Set<string> {
+function collectNames(value: DocumentValue, names: Set<string>): Set<string> {
   if (isDocumentObject(value)) for (const name of value.keys()) names.add(name);
   if (isDocumentObject(value) || Array.isArray(value))
-    for (const item of value.values()) collect(item, names);
+    for (const item of value.values()) collectNames(item, names);
   return names;
 }

@@ -7,8 +7,8 @@ import type { Entries } from '../entries/entries.ts';
 import { currentKey, readEntries } from '../entries/read-entries.ts';
 import { writeEntries } from '../entries/write-entries.ts';
 import { printable, printableText, textOf } from '../printable.ts';
-import { changeTo } from './document-change.ts';
-import { upcased } from './env.ts';
+import { planImport } from './document-change.ts';
+import { toEnvName } from './env.ts';
 import type { DocumentFormat } from './formats.ts';
 import { type FileContent, readDocument } from './read-document.ts';
 
@@ -60,16 +60,16 @@ export class DocumentFile {
     }
     const { revision } = scan;
     const now = await readEntries({ prefix }, values, currentKey(client, revision));
-    const change = changeTo(
+    const change = planImport(
       { content: this.#content, format: this.#format, deletes },
       now,
       ({ name }) => ages.get(name) ?? 0,
     );
-    const renamed = this.#format === 'env' ? upcasedIn(change.imported, now.entries) : undefined;
+    const renamed = this.#format === 'env' ? findUpcasedName(change.imported, now.entries) : undefined;
     if (renamed !== undefined)
       throw new Error(
         printableText(
-          `nothing was written: ${upcased(renamed)} would create a new key instead of updating ${prefix}${renamed}; to edit such keys in a file, export them as JSON or YAML`,
+          `nothing was written: ${toEnvName(renamed)} would create a new key instead of updating ${prefix}${renamed}; to edit such keys in a file, export them as JSON or YAML`,
         ),
       );
     const pairs = [...change.imported.values()].map(({ name, text }) => {
@@ -120,9 +120,9 @@ export class DocumentFile {
  * DB_HOST. Names that differ only in case, such as `http_proxy` and `HTTP_PROXY`, are distinct
  * variables.
  */
-function upcasedIn(imported: Entries, stored: Entries): string | undefined {
+function findUpcasedName(imported: Entries, stored: Entries): string | undefined {
   const isNew = (name: string): boolean => imported.has(name) && !stored.has(name);
   return [...stored.keys()].find(
-    (name) => /\W/.test(name) && !imported.has(name) && isNew(upcased(name)),
+    (name) => /\W/.test(name) && !imported.has(name) && isNew(toEnvName(name)),
   );
 }

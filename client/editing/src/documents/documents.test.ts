@@ -15,7 +15,7 @@ import fc from 'fast-check';
 import { parse as parseYaml } from 'yaml';
 import { treeOf } from '../entries/leaves.ts';
 import { folderOf } from '../entries/read-entries.ts';
-import { changeTo } from './document-change.ts';
+import { planImport } from './document-change.ts';
 import { readEnv } from './env.ts';
 import { commentsNote } from './formats.ts';
 import { readJson } from './json.ts';
@@ -29,7 +29,7 @@ function keys(
 ): Values {
   const content = readDocument(Buffer.from(text), format);
   const now = folderOf({ prefix: '' }, values, { around: new Map(), hidden: [] });
-  const { entries } = changeTo({ content, format, deletes: false }, now, () => 0);
+  const { entries } = planImport({ content, format, deletes: false }, now, () => 0);
   const shape = { ...emptyShape, indent: content.indent, names: treeOf(entries.values()) };
   const texts = new Map([...entries].map(([name, { text }]) => [name, text]));
   return texts.set(shapeName, shapeText(shape));

@@ -1,5 +1,5 @@
 import { DocumentError } from '@lockstep/client/internal';
-import { listed } from '../printable.ts';
+import { shortList } from '../printable.ts';
 import { commentsNote, type ReadDocument } from './formats.ts';
 
 const assignment = /^\s*(?:export\s+)?([A-Za-z_][\w.-]*)\s*=[ \t]*/;
@@ -44,10 +44,10 @@ export function readEnv(text: string): ReadDocument {
       }
       value = rest.slice(0, end);
     }
-    if (readByShell[quote ?? '']?.test(value)) doubtful.push(`${name} (line ${first})`);
+    if (shellSyntax[quote ?? '']?.test(value)) doubtful.push(`${name} (line ${first})`);
     variables.set(name, JSON.stringify(quote === '"' ? value.replaceAll('\\n', '\n') : value));
   }
-  const doubt = `these values are stored literally, although a shell would expand or execute parts of them, such as variable references: ${listed(doubtful, ', ')}`;
+  const doubt = `these values are stored literally, although a shell would expand or execute parts of them, such as variable references: ${shortList(doubtful, ', ')}`;
   return {
     value: variables,
     notes: [...(doubtful.length > 0 ? [doubt] : []), ...(hasComments ? [commentsNote] : [])],
@@ -55,7 +55,7 @@ export function readEnv(text: string): ReadDocument {
 }
 
 /** The syntax that a shell interprets, for each quoting style. */
-const readByShell: Readonly<Record<string, RegExp>> = {
+const shellSyntax: Readonly<Record<string, RegExp>> = {
   '': /[\s$`\\'"|&;<>()]|(?:^|:)~/,
   '"': /[$`\\]/,
   '`': /^/,
@@ -71,17 +71,17 @@ function withoutBlanks(text: string): string {
  * Variables that a shell computes, protects or acts on, and those that make programs load code.
  * bash even evaluates values assigned to numeric variables such as `RANDOM`.
  */
-const interpreted =
+const shellVariables =
   /^(?:_|PATH|CDPATH|FPATH|IFS|PS[0-4]|PROMPT_COMMAND|SHELLOPTS|GLOBIGNORE|S?RANDOM|OPTIND|HISTCMD|MAILCHECK|SECONDS|LINENO|EPOCH(?:SECONDS|REALTIME)|E?UID|PPID|GROUPS|FUNCNAME|DIRSTACK|PIPESTATUS|BASH(?:OPTS|PID|_\w+)?|(?:LD_(?:PRELOAD|AUDIT|LIBRARY_PATH)|DYLD_\w+)|GCONV_PATH)$/;
 
 /** Variables that make Node, Python, Perl, Ruby or Java load code. */
-const ofRuntimes =
+const runtimeVariables =
   /^(?:NODE_(?:OPTIONS|PATH)|PYTHON(?:PATH|HOME|STARTUP)|PERL(?:5OPT|5?LIB|5DB)|RUBY(?:OPT|LIB)|(?:JAVA_TOOL|JDK_JAVA|_JAVA)_OPTIONS)$/;
 
-export function isInterpreted(variable: string): boolean {
-  return interpreted.test(variable) || ofRuntimes.test(variable);
+export function isUnsafeVariable(variable: string): boolean {
+  return shellVariables.test(variable) || runtimeVariables.test(variable);
 }
 
-export function upcased(name: string): string {
+export function toEnvName(name: string): string {
   return name.toUpperCase().replace(/[^A-Z0-9_]/g, '_');
 }

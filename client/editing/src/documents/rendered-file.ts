@@ -10,7 +10,7 @@ import {
 } from '@lockstep/client/internal';
 import { bytesOfText, compareBytes } from '../bytes.ts';
 import { printable, textOf } from '../printable.ts';
-import { isInterpreted, upcased } from './env.ts';
+import { isUnsafeVariable, toEnvName } from './env.ts';
 import { type ExportedFolder, readFolder } from './exported-folder.ts';
 import type { DocumentFormat } from './formats.ts';
 import { byAge, isValue, type Layout, layeredValues, type NamedValue } from './named-value.ts';
@@ -137,11 +137,11 @@ function lastGoodPair(
   { format, upcase, lastGood }: FileOptions,
 ): Pair | undefined {
   if (name === undefined) return undefined;
-  const written = format === 'env' && upcase ? upcased(name) : name;
+  const written = format === 'env' && upcase ? toEnvName(name) : name;
   const value = lastGood?.(written);
   if (value === undefined) return undefined;
   // The existing file may have been written by someone else.
-  if (format === 'env' && !(isVariable(written) && quoted(value) !== undefined)) return undefined;
+  if (format === 'env' && !(isVariable(written) && quoteEnvValue(value) !== undefined)) return undefined;
   return { key, order: bytesOfText(name), name: written, value, createRevision };
 }
 
@@ -174,8 +174,8 @@ function isVariable(name: string): boolean {
 }
 
 function variableName(name: string, { upcase, permitted }: FileOptions): string {
-  const variable = upcase ? upcased(name) : name;
-  if (isInterpreted(variable) && !permitted?.includes(variable))
+  const variable = upcase ? toEnvName(name) : name;
+  if (isUnsafeVariable(variable) && !permitted?.includes(variable))
     throw new FormatError(
       `${variable} affects how shells or programs run; if you trust everyone who can write this key, pass --permit-variable ${variable}`,
     );
@@ -191,7 +191,7 @@ function variableName(name: string, { upcase, permitted }: FileOptions): string 
  * support escaped quotes, read CRLF as LF, and treat a backslash before the closing quote as an
  * escape.
  */
-function quoted(value: string): string | undefined {
+function quoteEnvValue(value: string): string | undefined {
   // Docker and kubectl treat quotes as part of the value.
   if (/^[\w./:@-]+$/.test(value)) return value;
   if (!/['\r]|\\$/.test(value)) return `'${value}'`;
@@ -201,7 +201,7 @@ function quoted(value: string): string | undefined {
 function envText(value: string): string {
   if (value.includes('\0'))
     throw new FormatError('an environment variable cannot contain a NUL byte');
-  const text = quoted(value);
+  const text = quoteEnvValue(value);
   if (text !== undefined) return text;
   throw new FormatError(
     'shells and dotenv libraries interpret its quotes, backslashes or carriage returns differently; use --format json',

@@ -17,7 +17,7 @@ const errorsOfReference =
 export function withBoundedErrors(code: string): string {
   return code
     .split(textLiteral)
-    .map((part) => (part.startsWith('"') ? withoutStars(part) : bounded(part)))
+    .map((part) => (part.startsWith('"') ? withoutStars(part) : boundErrors(part)))
     .join('');
 }
 
@@ -26,7 +26,7 @@ function withoutStars(literal: string): string {
   return literal.replaceAll('*', '\\x2a');
 }
 
-function bounded(code: string): string {
+function boundErrors(code: string): string {
   return code
     .replaceAll('vErrors.push(', `vErrors.length < ${problemsMax} && vErrors.push(`)
     .replace(/vErrors\.length = (\w+);/g, 'vErrors.length = Math.min(vErrors.length, $1);')

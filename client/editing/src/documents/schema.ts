@@ -66,7 +66,7 @@ export class Schema {
 
   /** @throws SchemaError */
   constructor(file: Uint8Array, prefix: string) {
-    this.#validate = asSchemaOf(prefix, () => compiled(file));
+    this.#validate = asSchemaOf(prefix, () => compileSchema(file));
   }
 
   /**
@@ -192,10 +192,10 @@ const drafts = new Map([
  * Meta-schema validators, cached by draft. Each takes ten times as long to compile as a small
  * schema.
  */
-const judges = new Map<unknown, Pick<Ajv, 'validateSchema' | 'errors'>>();
+const metaValidators = new Map<unknown, Pick<Ajv, 'validateSchema' | 'errors'>>();
 
 /** @throws Error if the file is not a valid schema. */
-function compiled(file: Uint8Array): ValidateFunction {
+function compileSchema(file: Uint8Array): ValidateFunction {
   if (file.length > limits.schemaBytesMax) {
     throw new DocumentError(`it is ${file.length} bytes; the limit is ${limits.schemaBytesMax}`);
   }
@@ -210,9 +210,9 @@ function compiled(file: Uint8Array): ValidateFunction {
   if (draft === undefined) {
     throw new DocumentError(`$schema must be one of ${[...drafts.keys()].join(', ')}`);
   }
-  const judge = judges.get(draft) ?? new draft({ ...options, logger: false });
-  judges.set(draft, judge);
-  const [fault] = judge.validateSchema(schema) ? [] : (judge.errors ?? []);
+  const metaValidator = metaValidators.get(draft) ?? new draft({ ...options, logger: false });
+  metaValidators.set(draft, metaValidator);
+  const [fault] = metaValidator.validateSchema(schema) ? [] : (metaValidator.errors ?? []);
   if (fault !== undefined) throw new DocumentError(sentenceOf(fault, '#/'));
   const warnings: string[] = [];
   const note = (warning: unknown): unknown => warnings.push(`${warning}`);

@@ -26,17 +26,17 @@ import {
   type ScalarTag,
   type YAMLMap,
 } from 'yaml';
-import { listed } from '../printable.ts';
+import { shortList } from '../printable.ts';
 import { commentsNote, type ReadDocument } from './formats.ts';
 
-const oldPatterns = new Document(undefined, { version: '1.1' }).schema.tags.flatMap((tag) => {
+const yaml11Patterns = new Document(undefined, { version: '1.1' }).schema.tags.flatMap((tag) => {
   const { test, tag: name } = tag as ScalarTag;
   return test === undefined || name.endsWith(':merge') ? [] : [test];
 });
 
 /** Returns whether YAML 1.1 parses this text, when unquoted, as something other than a string. */
 function isTyped(text: string): boolean {
-  return oldPatterns.some((pattern) => pattern.test(text));
+  return yaml11Patterns.some((pattern) => pattern.test(text));
 }
 
 /** Caps the expanded size of nested aliases, in characters. Each value adds a fixed overhead. */
@@ -84,7 +84,7 @@ export function readYaml(saved: string): ReadDocument {
 }
 
 /** A value and its size once aliases are expanded. */
-interface Measured {
+interface SizedValue {
   readonly value: DocumentValue;
   readonly size: number;
   readonly height: number;
@@ -94,7 +94,7 @@ class YamlReader {
   readonly #document: Document.Parsed;
   readonly #lines: LineCounter;
   /** Undefined while the value of the anchor is being read. */
-  readonly #anchors = new Map<string, { readonly node: Node; read?: Measured }>();
+  readonly #anchors = new Map<string, { readonly node: Node; read?: SizedValue }>();
   readonly #words: string[] = [];
   /** For each name that is only a string when quoted, whether it appears unquoted. */
   readonly #names = new Map<string, boolean>();
@@ -112,7 +112,7 @@ class YamlReader {
     const { contents } = this.#document;
     const value = this.#value(contents, 0);
     const isEmpty = contents === null || (isScalar(contents) && contents.source === '');
-    const words = `YAML parsers disagree about these unquoted values, so they are stored as strings and exported to YAML unchanged: ${listed(this.#words, ', ')}`;
+    const words = `YAML parsers disagree about these unquoted values, so they are stored as strings and exported to YAML unchanged: ${shortList(this.#words, ', ')}`;
     return {
       value: isEmpty ? new Map() : value,
       notes: [
@@ -132,7 +132,7 @@ class YamlReader {
       this.#count(node, read.size, depth + read.height);
       return read.value;
     }
-    const anchor: { readonly node: Node; read?: Measured } = { node };
+    const anchor: { readonly node: Node; read?: SizedValue } = { node };
     if (node.anchor !== undefined) this.#anchors.set(node.anchor, anchor);
     const [size, deepest] = [this.#size, this.#deepest];
     this.#deepest = 0;
@@ -153,7 +153,7 @@ class YamlReader {
       throw this.#error(node, 'the document has too many values once its aliases are expanded');
   }
 
-  #anchorOf(alias: Node & { readonly source: string }): { readonly node: Node; read?: Measured } {
+  #anchorOf(alias: Node & { readonly source: string }): { readonly node: Node; read?: SizedValue } {
     const anchor = this.#anchors.get(alias.source);
     if (anchor !== undefined) return anchor;
     throw this.#error(alias, `the anchor &${alias.source} is not defined before this alias`);
@@ -162,9 +162,9 @@ class YamlReader {
   #scalar(node: Scalar): string | Word {
     const { value, source = '' } = node;
     // A file that declares its YAML version is unambiguous.
-    const isDoubtful = this.#isBare(node) && !this.#document.directives.yaml.explicit;
-    if (isDoubtful && isNumberWord(source)) return new Word(source);
-    if (isDoubtful && isWord(source)) {
+    const isAmbiguous = this.#isBare(node) && !this.#document.directives.yaml.explicit;
+    if (isAmbiguous && isNumberWord(source)) return new Word(source);
+    if (isAmbiguous && isWord(source)) {
       // The word may be a secret.
       this.#words.push(`line ${this.#lineOf(node)}`);
       return new Word(source);

@@ -10,7 +10,7 @@ import { Document, Pair, Scalar, type ScalarTag, YAMLMap, YAMLSeq } from 'yaml';
 const unsafe = /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g;
 
 /** Text that is written verbatim, so that numbers keep all their digits. */
-class Written {
+class RawScalar {
   readonly text: string;
 
   constructor(text: string) {
@@ -18,25 +18,25 @@ class Written {
   }
 }
 
-const writtenTag: ScalarTag = {
+const rawScalarTag: ScalarTag = {
   tag: '!written',
   default: true,
-  identify: (value) => value instanceof Written,
-  resolve: (text) => new Written(text),
-  stringify: ({ value }) => (value as Written).text,
+  identify: (value) => value instanceof RawScalar,
+  resolve: (text) => new RawScalar(text),
+  stringify: ({ value }) => (value as RawScalar).text,
 };
 
 /** @param plainNames names to leave unquoted, even though they then don't parse as strings. */
 export function yamlText(value: DocumentValue, plainNames: readonly string[] = []): string {
   // Many programs still read YAML 1.1, in which "yes" and "22:22" are not strings.
-  const document = new Document(undefined, { compat: 'yaml-1.1', customTags: [writtenTag] });
+  const document = new Document(undefined, { compat: 'yaml-1.1', customTags: [rawScalarTag] });
   const plain = new Set(plainNames);
   const nodeOf = (one: DocumentValue): Scalar | YAMLMap | YAMLSeq => {
-    if (one instanceof Word) return written(one.text);
+    if (one instanceof Word) return rawScalar(one.text);
     if (typeof one === 'string' && one.startsWith('"')) return textNode(JSON.parse(one));
-    if (typeof one === 'string') return written(isTextInOldYaml(one) ? `!!float ${one}` : one);
+    if (typeof one === 'string') return rawScalar(isTextInOldYaml(one) ? `!!float ${one}` : one);
     if (!isDocumentObject(one)) return Object.assign(new YAMLSeq(), { items: one.map(nodeOf) });
-    const nameOf = (name: string): Scalar => (plain.has(name) ? written(name) : textNode(name));
+    const nameOf = (name: string): Scalar => (plain.has(name) ? rawScalar(name) : textNode(name));
     const items = [...one].map(([name, item]) => new Pair(nameOf(name), nodeOf(item)));
     return Object.assign(new YAMLMap(), { items });
   };
@@ -44,12 +44,12 @@ export function yamlText(value: DocumentValue, plainNames: readonly string[] = [
   return document.toString({ lineWidth: 0 });
 }
 
-function written(text: string): Scalar {
-  return new Scalar(new Written(text));
+function rawScalar(text: string): Scalar {
+  return new Scalar(new RawScalar(text));
 }
 
 /** Text that the library writes without quotes, although some readers need them. */
-const misread = [
+const ambiguousStrings = [
   /^(?:=|<<)$|\t|^\s*\n|\n +$/,
   // Ruby reads symbols, numbers with commas, and these words in any case.
   /^:|^[-+]?\d[\d,_]*(?:\.[\d_]*)?(?:e[-+]?\d+)?$|^(?:yes|no|on|off|true|false|null|[-+]?\.(?:inf|nan))$/i,
@@ -65,8 +65,8 @@ function isNumberInGo(text: string): boolean {
 
 function textNode(text: string): Scalar {
   const needsQuotes =
-    text.search(unsafe) >= 0 || isNumberInGo(text) || misread.some((pattern) => pattern.test(text));
-  return needsQuotes ? written(yamlString(text)) : new Scalar(text);
+    text.search(unsafe) >= 0 || isNumberInGo(text) || ambiguousStrings.some((pattern) => pattern.test(text));
+  return needsQuotes ? rawScalar(yamlString(text)) : new Scalar(text);
 }
 
 /** JSON is YAML, except for some characters. */

@@ -35,7 +35,7 @@ export interface Entry extends Leaf {
 export type Entries = ReadonlyMap<string, Entry>;
 
 /** How a document is written to a file. */
-export type Form = Pick<Shape, 'indent' | 'plainNames' | 'isFlat'>;
+export type FileStyle = Pick<Shape, 'indent' | 'plainNames' | 'isFlat'>;
 
 export interface Content {
   readonly entries: Entries;
@@ -43,14 +43,14 @@ export interface Content {
    * The style of each folder that is a document of its own, by name. The folder itself has the
    * empty name.
    */
-  readonly forms: ReadonlyMap<string, Form>;
+  readonly forms: ReadonlyMap<string, FileStyle>;
 }
 
 export function byName<Item extends Leaf>(items: Iterable<Item>): Map<string, Item> {
   return new Map([...items].map((item) => [item.name, item]));
 }
 
-export function only(entries: Entries, isKept: (entry: Entry) => boolean): Entries {
+export function filterEntries(entries: Entries, isKept: (entry: Entry) => boolean): Entries {
   return byName([...entries.values()].filter(isKept));
 }
 
@@ -91,7 +91,7 @@ export function clashesIn(entries: Entries): (readonly [value: Entry, inner: Ent
  * Merges two lists. Entries in `recent` replace those in `old` and keep their relative order. The
  * remaining old entries keep their positions.
  */
-export function merged(old: Entries, recent: Entries): Entries {
+export function mergeEntries(old: Entries, recent: Entries): Entries {
   const brought = [...recent.values()].map((entry): Entry => {
     const before = old.get(entry.name);
     if (before?.document === undefined) return entry;
@@ -110,13 +110,13 @@ export function merged(old: Entries, recent: Entries): Entries {
     );
   const plain = [...all.values()].filter(({ document }) => document === undefined);
   plain.sort((one, other) => (one.name < other.name ? -1 : 1));
-  return byName([...interleaved(placed(old), placed(recent), 0), ...plain]);
+  return byName([...interleave(placed(old), placed(recent), 0), ...plain]);
 }
 
 /** Merges the entries of one section, whose paths are equal before `depth`. */
-function interleaved(old: readonly Entry[], recent: readonly Entry[], depth: number): Entry[] {
+function interleave(old: readonly Entry[], recent: readonly Entry[], depth: number): Entry[] {
   if (old.length === 0 || recent.length === 0) return [...old, ...recent];
-  const [before, after] = [grouped(old, depth), grouped(recent, depth)];
+  const [before, after] = [groupEntries(old, depth), groupEntries(recent, depth)];
   const waiting = [...after.keys()].reverse();
   const names: (string | undefined)[] = [];
   for (const name of before.keys()) {
@@ -127,11 +127,11 @@ function interleaved(old: readonly Entry[], recent: readonly Entry[], depth: num
   }
   return [...names, ...waiting.reverse()].flatMap((name) => {
     const [left = [], right = []] = [before.get(name), after.get(name)];
-    return name === undefined ? [...left, ...right] : interleaved(left, right, depth + 1);
+    return name === undefined ? [...left, ...right] : interleave(left, right, depth + 1);
   });
 }
 
-function grouped(entries: readonly Entry[], depth: number): Map<string | undefined, Entry[]> {
+function groupEntries(entries: readonly Entry[], depth: number): Map<string | undefined, Entry[]> {
   const groups = new Map<string | undefined, Entry[]>();
   for (const entry of entries) {
     const group = groups.get(entry.path[depth]) ?? [];
@@ -145,7 +145,7 @@ function grouped(entries: readonly Entry[], depth: number): Map<string | undefin
  * Returns the sections, such as `db/`, in which the names common to both lists are positioned
  * differently.
  */
-export function reordered(before: Entries, after: Entries): string[] {
+export function reorderedSections(before: Entries, after: Entries): string[] {
   const namesIn = (entries: Entries, others: Entries): Map<string, Set<string>> => {
     const sections = new Map<string, Set<string>>();
     for (const { name, path } of entries.values()) {

@@ -37,7 +37,7 @@ export function treeOf(leaves: Iterable<Leaf>): DocumentObject {
  * second part continues. That beginning is empty unless the folder ends inside a name that contains
  * "/".
  */
-export function divided(path: readonly string[], folder: string): [string[], string[]] {
+export function splitPath(path: readonly string[], folder: string): [string[], string[]] {
   let [at, left] = [0, folder.length];
   while (left > (path[at]?.length ?? left)) left -= (path[at++]?.length ?? 0) + 1;
   const name = path[at] ?? '';

@@ -1,6 +1,6 @@
 import { type Client, DeniedError } from '@lockstep/client';
 import {
-  cureOfDoubt,
+  remedyOfDoubt,
   type DocumentValue,
   describedBy,
   describedFolder,
@@ -20,7 +20,7 @@ import { noLease } from '@lockstep/client/protocol';
 import { type Range, startOf } from '../diff/diff.ts';
 import type { StoredPair } from '../diff/stored-keys.ts';
 import { printableText, textOf } from '../printable.ts';
-import type { Content, Entry, Form } from './entries.ts';
+import type { Content, Entry, FileStyle } from './entries.ts';
 import { leavesOf } from './leaves.ts';
 
 /** The entries of a range of keys at one moment. */
@@ -31,7 +31,7 @@ export interface Folder extends Content {
   /** The values that an export includes, by key name. */
   readonly exported: ReadonlyMap<string, DocumentValue>;
   /** The file style of the folder's own or enclosing document. */
-  readonly form: Form | undefined;
+  readonly form: FileStyle | undefined;
   /** The shapes within the range, by folder name. */
   readonly within: ReadonlyMap<string, Shape>;
   /** The shapes of the enclosing folders, by folder, outermost first. */
@@ -135,13 +135,13 @@ export async function settingsAmong(
 }
 
 /** @throws Error if the type of an entry depends on a key that the user may not read. */
-export function refuseDoubt({ prefix, hidden }: Folder, entries: Iterable<Entry>): void {
-  const cure = cureOfDoubt(prefix, hidden);
-  for (const { name, kind, text } of cure === undefined ? [] : entries) {
+export function requireKnownTypes({ prefix, hidden }: Folder, entries: Iterable<Entry>): void {
+  const remedy = remedyOfDoubt(prefix, hidden);
+  for (const { name, kind, text } of remedy === undefined ? [] : entries) {
     if (kind !== unknownKind || isAlwaysText(text)) continue;
     throw new Error(
       printableText(
-        `nothing was written: cannot tell whether ${prefix}${name} is a string, ${cure}`,
+        `nothing was written: cannot tell whether ${prefix}${name} is a string, ${remedy}`,
       ),
     );
   }

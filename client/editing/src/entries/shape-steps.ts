@@ -14,7 +14,7 @@ import { textOf } from '../printable.ts';
 import { byName, type Leaf, sectionsOf } from './entries.ts';
 import { leavesOf, treeOf } from './leaves.ts';
 
-interface Passage {
+interface Transition {
   readonly last: Change;
   /** A placeholder for the shape in a batch, with its maximum possible size. */
   step: Change;
@@ -34,17 +34,17 @@ interface Passage {
 export class ShapeSteps {
   readonly #changes: readonly Change[];
   /** Keyed by folder. */
-  readonly #passages = new Map<string, Passage>();
+  readonly #transitions = new Map<string, Transition>();
 
-  constructor(changes: readonly Change[], ofShapes: readonly Difference[]) {
+  constructor(changes: readonly Change[], shapeDiffs: readonly Difference[]) {
     this.#changes = changes;
-    for (const difference of ofShapes) {
+    for (const difference of shapeDiffs) {
       const last = changeOf(difference);
       const [old, recent] = [difference.current?.valueBytes, difference.target?.value].map(
         (value) => value && shapeOf(textOf(value)),
       );
       const after = byName(leavesOf((recent ?? emptyShape).names));
-      this.#passages.set(describedFolder(textOf(last.key) ?? '') ?? '', {
+      this.#transitions.set(describedFolder(textOf(last.key) ?? '') ?? '', {
         last,
         step: last,
         shape: recent ?? old ?? emptyShape,
@@ -56,14 +56,14 @@ export class ShapeSteps {
       });
     }
     for (const change of changes)
-      for (const [{ pending }, name] of change.type === 'add' ? [] : this.#retyping(change))
+      for (const [{ pending }, name] of change.type === 'add' ? [] : this.#retypingShapes(change))
         pending.add(name);
-    for (const passage of this.#passages.values()) {
-      const { last, pending, after } = passage;
+    for (const transition of this.#transitions.values()) {
+      const { last, pending, after } = transition;
       if (pending.size === 0) continue;
       const growth = [...pending].map((name) => jsonText(after.get(name)?.kind ?? '').length);
-      const bytes = growth.reduce((sum, one) => sum + one, stepOf(passage).bytes);
-      passage.step = { ...last, bytes };
+      const bytes = growth.reduce((sum, one) => sum + one, stepOf(transition).bytes);
+      transition.step = { ...last, bytes };
     }
   }
 
@@ -72,8 +72,8 @@ export class ShapeSteps {
     const displaced: Change[][] = [];
     const others: Change[][] = [];
     for (const change of this.#changes) {
-      const own = this.#passageOf(change);
-      const retyping = this.#retyping(change);
+      const own = this.#transitionOf(change);
+      const retyping = this.#retypingShapes(change);
       if (own !== undefined) others.push([own.step]);
       else if (change.type === 'delete')
         (retyping.some(isDisplaced) ? displaced : others).push([change]);
@@ -86,48 +86,48 @@ export class ShapeSteps {
         others.push([change, ...due.map(([{ step }]) => step)]);
       }
     }
-    const late = [...this.#passages.values()].filter(({ pending }) => pending.size > 0);
+    const late = [...this.#transitions.values()].filter(({ pending }) => pending.size > 0);
     return [...displaced, ...others, ...late.map(({ step }) => [step])];
   }
 
   /** Returns the writes of the next batch. */
   take(batch: readonly Change[]): Change[] {
     for (const change of batch)
-      for (const [{ pending }, name] of this.#retyping(change)) pending.delete(name);
+      for (const [{ pending }, name] of this.#retypingShapes(change)) pending.delete(name);
     return batch.flatMap((change) => {
-      const passage = this.#passageOf(change);
-      if (passage === undefined) return change;
-      if (passage.isDone) return [];
-      passage.isDone = passage.pending.size === 0;
-      return passage.isDone ? passage.last : stepOf(passage);
+      const transition = this.#transitionOf(change);
+      if (transition === undefined) return change;
+      if (transition.isDone) return [];
+      transition.isDone = transition.pending.size === 0;
+      return transition.isDone ? transition.last : stepOf(transition);
     });
   }
 
-  #passageOf({ key }: Change): Passage | undefined {
+  #transitionOf({ key }: Change): Transition | undefined {
     const folder = describedFolder(textOf(key) ?? '');
-    return folder === undefined ? undefined : this.#passages.get(folder);
+    return folder === undefined ? undefined : this.#transitions.get(folder);
   }
 
   /** Returns the shapes in which the kind of a key changes, with the name that it has there. */
-  #retyping(change: Change): (readonly [Passage, string])[] {
-    if (this.#passages.size === 0) return [];
+  #retypingShapes(change: Change): (readonly [Transition, string])[] {
+    if (this.#transitions.size === 0) return [];
     const key = textOf(change.key) ?? '';
     return foldersAbove(`${key}.`).flatMap((folder) => {
-      const [passage, name] = [this.#passages.get(folder), key.slice(folder.length)];
-      const [old, recent] = [passage?.before, passage?.after].map((leaves) =>
+      const [transition, name] = [this.#transitions.get(folder), key.slice(folder.length)];
+      const [old, recent] = [transition?.before, transition?.after].map((leaves) =>
         jsonText(leaves?.get(name)?.kind ?? unknownKind),
       );
-      return passage === undefined || old === recent ? [] : [[passage, name] as const];
+      return transition === undefined || old === recent ? [] : [[transition, name] as const];
     });
   }
 }
 
 /** Returns true for a value whose name the new shape needs for a section, or the reverse. */
-function isDisplaced([{ after, sections }, name]: readonly [Passage, string]): boolean {
+function isDisplaced([{ after, sections }, name]: readonly [Transition, string]): boolean {
   return sections.has(name) || sectionsOf(name).some((one) => after.has(one));
 }
 
-function stepOf({ last, shape, before, after, pending }: Passage): Change {
+function stepOf({ last, shape, before, after, pending }: Transition): Change {
   const leaves = new Map(after);
   for (const name of pending) {
     const leaf = after.get(name) ?? before.get(name);

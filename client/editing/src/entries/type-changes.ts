@@ -6,14 +6,14 @@ import {
   typeOf,
   valueIn,
 } from '@lockstep/client/internal';
-import type { Retyped } from '../diff/diff.ts';
+import type { TypeChange } from '../diff/diff.ts';
 import { printableText } from '../printable.ts';
-import { type Content, type Entry, isSameKind, reordered, typedValue } from './entries.ts';
+import { type Content, type Entry, isSameKind, reorderedSections, typedValue } from './entries.ts';
 import type { Folder } from './read-entries.ts';
 
 /** Returns the changes other than value bytes: types, order and file style. */
-export function retypedBy(now: Folder, wanted: Content): Retyped[] {
-  const row = (name: string, how: string, keepsText = false): Retyped => ({
+export function typeChangesOf(now: Folder, wanted: Content): TypeChange[] {
+  const row = (name: string, how: string, keepsText = false): TypeChange => ({
     key: printableText(now.prefix + name),
     how,
     keepsText,
@@ -41,7 +41,7 @@ export function retypedBy(now: Folder, wanted: Content): Retyped[] {
       `without --nested, the "files" command will write ${recent} instead of ${old}`,
     );
   });
-  const orders = reordered(now.entries, wanted.entries);
+  const orders = reorderedSections(now.entries, wanted.entries);
   return [...types, ...orders.map((section) => row(section, 'key order changes')), ...forms];
 }
 

@@ -5,7 +5,7 @@
 
 import type { Client } from '@lockstep/client';
 import {
-  cureOfDoubt,
+  remedyOfDoubt,
   deniedAmong,
   describedBy,
   describedFolder,
@@ -40,18 +40,18 @@ import {
   clashesIn,
   type Entries,
   type Entry,
-  type Form,
+  type FileStyle,
   holdsNames,
   isSameKind,
   type Leaf,
   sectionsOf,
   typedValue,
 } from './entries.ts';
-import { divided, leavesOf, treeOf } from './leaves.ts';
+import { splitPath, leavesOf, treeOf } from './leaves.ts';
 import type { Folder } from './read-entries.ts';
-import { retypedBy } from './type-changes.ts';
+import { typeChangesOf } from './type-changes.ts';
 
-export interface Wanted extends Content {
+export interface DesiredContent extends Content {
   /** Where the entries come from: another folder, or this one at an earlier moment. */
   readonly origin?: Folder | undefined;
 }
@@ -68,17 +68,17 @@ export async function writeEntries<Pair extends TargetPair>(
   client: Client,
   ofValues: Comparison<Pair>,
   now: Folder,
-  wanted: Wanted,
+  wanted: DesiredContent,
 ): Promise<Comparison> {
   // If the user selects a shape key explicitly, treat it as raw bytes.
   if (describedFolder(startOf(now.range)) !== undefined) return ofValues;
   refuseClashes(now, wanted);
-  if (now.entries.size === 0 && wanted.entries.size > 0) await refuseTaken(client, ofValues, now);
+  if (now.entries.size === 0 && wanted.entries.size > 0) await refuseNameInUse(client, ofValues, now);
   const shapes = await shapesFor(client, now, wanted);
   if (shapes.has(now.prefix) && 'key' in now.range) await refuseUnwritable(client, now, now.prefix);
   const comparison: Comparison<Pair> = {
     ...ofValues,
-    retyped: retypedBy(now, wanted),
+    retyped: typeChangesOf(now, wanted),
     includes(difference) {
       const key = textOf(keyIn(difference)) ?? '';
       const isOwnShape = describedFolder(key) !== undefined && isIn(now.range, key);
@@ -104,16 +104,16 @@ async function refuseUnwritable(client: Client, { range }: Folder, folder: strin
   );
 }
 
-function refuseClashes(now: Folder, { entries, origin }: Wanted): void {
+function refuseClashes(now: Folder, { entries, origin }: DesiredContent): void {
   for (const pair of clashesIn(entries)) {
     const isOld = [now, origin].some((one) => pair.every(({ name }) => one?.entries.has(name)));
     if (isOld || pair.every(({ document }) => document === undefined)) continue;
-    throw clash(now.prefix + pair[0].name, ', or import or copy with --delete');
+    throw clashError(now.prefix + pair[0].name, ', or import or copy with --delete');
   }
 }
 
 /** @throws Error if an enclosing document already uses the new range's name for something else. */
-async function refuseTaken(
+async function refuseNameInUse(
   client: Client,
   { selectors }: Pick<Comparison, 'selectors'>,
   { range, around }: Folder,
@@ -125,70 +125,70 @@ async function refuseTaken(
       const isAbove = start.startsWith(`${key}/`);
       const section = `${start.slice(folder.length)}/`;
       const isBelow =
-        'key' in range && name.startsWith(section) && divided(path, section)[0].at(-1) === '';
+        'key' in range && name.startsWith(section) && splitPath(path, section)[0].at(-1) === '';
       if (!(isAbove || isBelow) || selectors.some((one) => isIn(one, key))) continue;
       const [denied] = await deniedAmong(client, [key]);
       const text = denied === undefined ? (await client.get(key))?.wireValue : undefined;
       if (typeof text !== 'string' || (isAbove && holdsNames(valueIn(text, kind)))) continue;
-      throw clash(isAbove ? key : start, '');
+      throw clashError(isAbove ? key : start, '');
     }
   }
 }
 
-function clash(key: string, advice: string): Error {
+function clashError(key: string, advice: string): Error {
   return new Error(
     `nothing was written: ${printableText(key)} would be both a value and a section; delete the old one first${advice}`,
   );
 }
 
 /** Returns the shapes that must change. */
-async function shapesFor(client: Client, now: Folder, wanted: Wanted): Promise<Shapes> {
+async function shapesFor(client: Client, now: Folder, wanted: DesiredContent): Promise<Shapes> {
   const { prefix, around, hidden } = now;
   const { origin } = wanted;
-  const brought = [...wanted.entries.values()].filter(({ name, text, kind }) => {
+  const changed = [...wanted.entries.values()].filter(({ name, text, kind }) => {
     const old = now.entries.get(name);
     return old === undefined || old.text !== text || jsonText(old.kind) !== jsonText(kind);
   });
-  const fixed = new Map<string, Shape>();
+  const unwritable = new Map<string, Shape>();
   for (const [folder, shape] of around)
-    if (!(await mayWrite(client, [bytesOfText(folder + shapeName)]))) fixed.set(folder, shape);
+    if (!(await mayWrite(client, [bytesOfText(folder + shapeName)]))) unwritable.set(folder, shape);
   // In 1.1 clients, a shape cannot override whether a name is a value or a section. A revert goes
   // ahead anyway, because it must not require permissions outside its folder.
-  for (const [folder, shape] of origin?.range === now.range ? [] : fixed) {
+  for (const [folder, shape] of origin?.range === now.range ? [] : unwritable) {
     const lead = prefix.slice(folder.length);
-    const typed = brought.filter(needsKind).map((one) => ({ ...one, name: lead + one.name }));
+    const typed = changed.filter(needsKind).map((one) => ({ ...one, name: lead + one.name }));
     if (haveClash(leavesOf(shape.names), typed)) await refuseUnwritable(client, now, folder);
   }
   // A revert must not guess a type that a hidden shape may have.
-  const isOriginHidden = origin && cureOfDoubt(origin.prefix, origin.hidden) !== undefined;
+  const isOriginHidden = origin && remedyOfDoubt(origin.prefix, origin.hidden) !== undefined;
   const needsPin = ({ text, kind }: Entry): boolean =>
     !isAlwaysText(text) && !(isOriginHidden && kind === unknownKind);
   // The folder's own shape must override any shapes that the user cannot update.
   const pinned = new Set([
-    ...(cureOfDoubt(prefix, hidden) ? brought.filter(needsPin) : []),
-    ...[...fixed].flatMap(([folder, shape]) =>
-      misread(shape, prefix.slice(folder.length), wanted.entries.values()),
+    ...(remedyOfDoubt(prefix, hidden) ? changed.filter(needsPin) : []),
+    ...[...unwritable].flatMap(([folder, shape]) =>
+      mistypedLeaves(shape, prefix.slice(folder.length), wanted.entries.values()),
     ),
   ]);
   const entries = withKinds(wanted.entries, pinned);
   const stale = [...around].some(
-    ([folder, shape]) => misread(shape, prefix.slice(folder.length), brought).length > 0,
+    ([folder, shape]) => mistypedLeaves(shape, prefix.slice(folder.length), changed).length > 0,
   );
   const isSameLayout = layoutText(now) === layoutText(wanted);
-  if (isSameLayout && brought.length === 0) return new Map();
+  if (isSameLayout && changed.length === 0) return new Map();
 
   const own = [...entries.values()].filter(({ document }) => document === '');
   const forms = new Map(wanted.forms);
   const shapes: Shapes = new Map();
   for (const [folder, shape] of isSameLayout && !stale ? [] : around) {
-    const next = fixed.has(folder)
+    const next = unwritable.has(folder)
       ? undefined
-      : spliced(folder, shape, now, { ...wanted, entries });
+      : spliceShape(folder, shape, now, { ...wanted, entries });
     if (next !== undefined) shapes.set(folder, next);
   }
   const isHeld = isSameLayout || shapes.size > 0;
-  const overrides = hidden.length + fixed.size > 0 && brought.length > 0;
-  const needsOwn = pinned.size > 0 || (!isHeld && (await deservesShape(client, now, own)));
+  const overrides = hidden.length + unwritable.size > 0 && changed.length > 0;
+  const needsOwn = pinned.size > 0 || (!isHeld && (await needsOwnShape(client, now, own)));
   const form = origin?.form ?? now.form ?? plainForm;
   if (isIn(now.range, prefix + shapeName)) {
     if (needsOwn && !forms.has('')) forms.set('', form);
@@ -212,10 +212,10 @@ function haveClash(one: readonly Leaf[], other: readonly Leaf[]): boolean {
   return blocks(byName(one), other) || blocks(byName(other), one);
 }
 
-const plainForm: Form = { ...emptyShape, isFlat: true };
+const plainForm: FileStyle = { ...emptyShape, isFlat: true };
 
 /** Returns whether entries that no enclosing shape covers should get a shape of their own. */
-async function deservesShape(client: Client, now: Folder, own: readonly Entry[]): Promise<boolean> {
+async function needsOwnShape(client: Client, now: Folder, own: readonly Entry[]): Promise<boolean> {
   if ('prefix' in now.range) return own.length > 0;
   const typed = own.filter(({ kind }) => !isSameKind(kind, jsonKind));
   if (typed.some(needsKind)) return true;
@@ -235,7 +235,7 @@ function withKinds(entries: Entries, pinned: ReadonlySet<Entry>): Entries {
 /**
  * Returns the items that a shape assigns a different kind. @param lead the prefix of their names.
  */
-function misread<Item extends Leaf>(shape: Shape, lead: string, items: Iterable<Item>): Item[] {
+function mistypedLeaves<Item extends Leaf>(shape: Shape, lead: string, items: Iterable<Item>): Item[] {
   const kinds = kindsIn(shape);
   return [...items].filter(({ name, kind }) => !isSameKind(kinds.get(lead + name) ?? kind, kind));
 }
@@ -251,26 +251,26 @@ function treeText(leaves: readonly Leaf[]): string {
   return jsonText(treeOf(leaves));
 }
 
-function formText({ indent, plainNames, isFlat = false }: Form): string {
+function formText({ indent, plainNames, isFlat = false }: FileStyle): string {
   return JSON.stringify([indent, plainNames, isFlat]);
 }
 
-interface Part {
+interface SubfolderLeaves {
   /** A subfolder's entries, with names relative to it. */
   readonly all: Leaf[];
   /** Those that belong to its document. */
   readonly placed: Leaf[];
 }
 
-function partsOf({ entries, forms }: Content): Map<string, Part> {
-  const parts = new Map<string, Part>(
+function leavesBySubfolder({ entries, forms }: Content): Map<string, SubfolderLeaves> {
+  const parts = new Map<string, SubfolderLeaves>(
     [...forms.keys()].map((one) => [one, { all: [], placed: [] }]),
   );
   for (const { name, path, kind, document } of parts.size === 0 ? [] : entries.values()) {
     for (const folder of foldersAbove(`${name}.`)) {
       const part = parts.get(folder);
       if (part === undefined) continue;
-      const leaf = { name: name.slice(folder.length), path: divided(path, folder)[1], kind };
+      const leaf = { name: name.slice(folder.length), path: splitPath(path, folder)[1], kind };
       part.all.push(leaf);
       if (document !== undefined && folder.startsWith(document)) part.placed.push(leaf);
     }
@@ -283,7 +283,7 @@ function shapesWithin(now: Folder, wanted: Content, mustOverride: boolean): Shap
   const shapes: Shapes = new Map();
   for (const folder of now.within.keys())
     if (!wanted.forms.has(folder)) shapes.set(now.prefix + folder, undefined);
-  const [before, after] = [partsOf(now), partsOf(wanted)];
+  const [before, after] = [leavesBySubfolder(now), leavesBySubfolder(wanted)];
   for (const [folder, form] of wanted.forms) {
     const { all = [], placed = [] } = after.get(folder) ?? {};
     const old = now.within.get(folder);
@@ -294,7 +294,7 @@ function shapesWithin(now: Folder, wanted: Content, mustOverride: boolean): Shap
       !mustOverride &&
       formText(old) === formText(form) &&
       treeText(before.get(folder)?.placed ?? []) === jsonText(names) &&
-      misread(old, '', all).length === 0;
+      mistypedLeaves(old, '', all).length === 0;
     if (isRight) continue;
     shapes.set(now.prefix + folder, all.length > 0 ? { ...form, names, overrides } : undefined);
   }
@@ -302,7 +302,7 @@ function shapesWithin(now: Folder, wanted: Content, mustOverride: boolean): Shap
 }
 
 /** Updates an enclosing shape with the desired entries. Returns undefined if it needs no change. */
-function spliced(folder: string, shape: Shape, now: Folder, wanted: Wanted): Shape | undefined {
+function spliceShape(folder: string, shape: Shape, now: Folder, wanted: DesiredContent): Shape | undefined {
   const isPart =
     leavesOf(shape.names).some(({ name }) => isIn(now.range, folder + name)) ||
     namesBeforeOrigin(folder, now, wanted) !== undefined ||
@@ -310,7 +310,7 @@ function spliced(folder: string, shape: Shape, now: Folder, wanted: Wanted): Sha
   if (!isPart) return undefined;
   const leaves = withRange(folder, shape, now, wanted);
   // Avoid needless shape writes, which would make edits to different sections conflict.
-  if (wanted.forms.has('') && now.entries.size > 0 && agrees(shape, leaves)) return undefined;
+  if (wanted.forms.has('') && now.entries.size > 0 && matchesLeaves(shape, leaves)) return undefined;
   const added = (wanted.forms.get('') ?? wanted.origin?.form)?.plainNames ?? [];
   return {
     ...shape,
@@ -320,7 +320,7 @@ function spliced(folder: string, shape: Shape, now: Folder, wanted: Wanted): Sha
 }
 
 /** Returns whether a shape yields these leaves once an inner shape supplies the missing names. */
-function agrees({ names }: Shape, leaves: readonly Leaf[]): boolean {
+function matchesLeaves({ names }: Shape, leaves: readonly Leaf[]): boolean {
   const wanted = byName(leaves);
   const sections = new Set(leaves.flatMap(({ name }) => sectionsOf(name)));
   const old = leavesOf(names);
@@ -331,7 +331,7 @@ function agrees({ names }: Shape, leaves: readonly Leaf[]): boolean {
 }
 
 /** Returns an enclosing shape's leaves, with the desired entries replacing the old ones. */
-function withRange(folder: string, shape: Shape, now: Folder, wanted: Wanted): Leaf[] {
+function withRange(folder: string, shape: Shape, now: Folder, wanted: DesiredContent): Leaf[] {
   const lead = now.prefix.slice(folder.length);
   const leaves = leavesOf(shape.names);
   const isOld = ({ name }: Leaf): boolean => isIn(now.range, folder + name);
@@ -340,7 +340,7 @@ function withRange(folder: string, shape: Shape, now: Folder, wanted: Wanted): L
   const [sibling] = known.values();
   const added = [...wanted.entries.values()].flatMap(({ name, path, kind, document }) => {
     if (document !== '') return [];
-    const [start] = divided((known.get(lead + name) ?? sibling)?.path ?? lead.split('/'), lead);
+    const [start] = splitPath((known.get(lead + name) ?? sibling)?.path ?? lead.split('/'), lead);
     const [first, ...rest] = path;
     return {
       name: lead + name,
@@ -352,12 +352,12 @@ function withRange(folder: string, shape: Shape, now: Folder, wanted: Wanted): L
   const section = 'key' in now.range && added.length > 0 ? added[0]?.path : undefined;
   const stays = (leaf: Leaf): boolean =>
     !isOld(leaf) && !section?.every((name, at) => name === leaf.path[at]);
-  const at = placeIn(leaves, folder, now, wanted);
+  const at = rangeStartIndex(leaves, folder, now, wanted);
   return [...leaves.slice(0, at).filter(stays), ...added, ...leaves.slice(at).filter(stays)];
 }
 
 /** Returns where the range begins among the leaves of a shape. A new range follows its origin. */
-function placeIn(leaves: readonly Leaf[], folder: string, now: Folder, wanted: Wanted): number {
+function rangeStartIndex(leaves: readonly Leaf[], folder: string, now: Folder, wanted: DesiredContent): number {
   const present = leaves.findIndex(({ name }) => isIn(now.range, folder + name));
   const before = now.entries.size === 0 ? namesBeforeOrigin(folder, now, wanted) : undefined;
   if (before === undefined) return present < 0 ? leaves.length : present;
@@ -374,7 +374,7 @@ function placeIn(leaves: readonly Leaf[], folder: string, now: Folder, wanted: W
 function namesBeforeOrigin(
   folder: string,
   now: Folder,
-  { origin }: Wanted,
+  { origin }: DesiredContent,
 ): Set<string> | undefined {
   if (origin === undefined || parentOf(origin) !== parentOf(now)) return undefined;
   const names = leavesOf(origin.around.get(folder)?.names ?? new Map()).map(({ name }) => name);

@@ -3,7 +3,7 @@ import { type CallOptions, type Client, compare, type KeyValue, op } from '@lock
 import type { LockHolder } from '@lockstep/locks';
 import { holderOf, isQueueEntry, readQueues } from '@lockstep/locks/internal';
 import {
-  type End,
+  type AttemptEnd,
   interrupted,
   type JobRecord,
   lastAttemptOf,
@@ -12,7 +12,7 @@ import {
   withEnd,
 } from './job-record.ts';
 import { encodeJobRecord, jobRecordIn } from './job-record-format.ts';
-import { unstarted, withResult } from './job-results.ts';
+import { unstartedRuns, withResult } from './job-results.ts';
 
 /** The record is stored under `<name>.once/`, which the command's role can already access. */
 export const commandSuffix = '.once/runs';
@@ -89,7 +89,7 @@ export class CommandRuns {
       const { phase } = record;
       if (phase.kind !== 'running' || phase.token !== token) return undefined;
       if (wasStopped && error !== undefined) return withEnd(record, phase.run, stoppedCleanly);
-      const end: End =
+      const end: AttemptEnd =
         error === undefined
           ? { state: 'succeeded', endedAt, wasStopped }
           : { state: 'failed', endedAt, error, cause: undefined };
@@ -139,7 +139,7 @@ export class CommandRuns {
   #withMiss(record: JobRecord, time: number): JobRecord | undefined {
     const last = Math.max(lastAttemptOf(record)?.scheduledAt ?? 0, record.lastMissedAt ?? 0);
     if (time - last < this.#withinMs) return undefined;
-    const results = withResult(record.results, unstarted('busy', time, time, 1));
+    const results = withResult(record.results, unstartedRuns('busy', time, time, 1));
     return { ...record, lastMissedAt: time, results };
   }
 

@@ -1,5 +1,5 @@
 import { CronSchedule } from './cron-schedule.ts';
-import type { Changed, Due, JobPlan, Missed, MissedRuns, Now, Wait } from './job-plan.ts';
+import type { ScheduleChange, DueRun, JobPlan, MissedTimes, MissedRuns, ClockReading, Wait } from './job-plan.ts';
 import { type JobRecord, wasBusyAt } from './job-record.ts';
 import { missedMax } from './job-results.ts';
 
@@ -26,7 +26,7 @@ export class CronPlan implements JobPlan {
     this.#options = options;
   }
 
-  next(record: JobRecord, { wallMs }: Now): Wait | Due | Missed | Changed {
+  next(record: JobRecord, { wallMs }: ClockReading): Wait | DueRun | MissedTimes | ScheduleChange {
     const { schedule } = this.#options;
     const pending = this.#pending(record);
     if (pending !== undefined && pending.next <= wallMs) {
@@ -48,12 +48,12 @@ export class CronPlan implements JobPlan {
     return this.#options.schedule.next(scheduledAt) ?? Infinity;
   }
 
-  passOver(record: JobRecord, untilMs: number): Missed | undefined {
+  passOver(record: JobRecord, untilMs: number): MissedTimes | undefined {
     const pending = this.#pending(record);
     return pending && pending.next <= untilMs ? missedUntil(pending, untilMs) : undefined;
   }
 
-  requested({ progress }: JobRecord, { wallMs }: Now): Due | Wait {
+  requested({ progress }: JobRecord, { wallMs }: ClockReading): DueRun | Wait {
     const { schedule } = this.#options;
     const last = progress.kind === 'cron' ? progress.until : wallMs;
     // Every run needs a unique scheduled time.
@@ -83,7 +83,7 @@ export class CronPlan implements JobPlan {
   }
 }
 
-function dueAt({ text }: CronSchedule, scheduledAt: number): Due {
+function dueAt({ text }: CronSchedule, scheduledAt: number): DueRun {
   return {
     kind: 'due',
     scheduledAt,
@@ -91,7 +91,7 @@ function dueAt({ text }: CronSchedule, scheduledAt: number): Due {
   };
 }
 
-function missedUntil({ times, next }: Pending, until: number): Missed {
+function missedUntil({ times, next }: Pending, until: number): MissedTimes {
   const last = times.latest(until, next);
   const missed: number[] = [];
   for (let due = next; due <= last && missed.length < missedMax; due = times.next(due) ?? Infinity)

@@ -10,7 +10,7 @@ export class CronSchedule {
   readonly cron: string;
   readonly timeZone: string;
   /** Matches local times as if they were UTC. */
-  readonly #shownTimes: Cron;
+  readonly #localTimes: Cron;
   readonly #zone: TimeZone;
   readonly #isHourly: boolean;
 
@@ -22,11 +22,11 @@ export class CronSchedule {
     const refusal = (why: unknown): Error => invalid(`${given}: ${messageOf(why)}`);
     try {
       this.#zone = new TimeZone(timeZone);
-      this.#shownTimes = new Cron(cron, { utcOffset: 0 });
+      this.#localTimes = new Cron(cron, { utcOffset: 0 });
     } catch (error) {
       throw refusal(error);
     }
-    if (this.#shownTimes.getOnce() !== null)
+    if (this.#localTimes.getOnce() !== null)
       throw refusal('expected a cron expression, not a date');
     this.#isHourly = new CronPattern(cron).hour.every(Boolean);
     if (this.#nextAt(0, 0) === Infinity) throw refusal('the expression never matches any date');
@@ -42,7 +42,7 @@ export class CronSchedule {
    * zone.
    */
   static from(text: string): CronSchedule | undefined {
-    const { cron, timeZone } = partsOfSchedule(text);
+    const { cron, timeZone } = splitSchedule(text);
     try {
       return new CronSchedule(cron, timeZone);
     } catch {
@@ -115,12 +115,12 @@ export class CronSchedule {
   }
 
   #nextAt(ms: number, offsetMs: number): number {
-    return (this.#shownTimes.nextRun(new Date(ms + offsetMs))?.getTime() ?? Infinity) - offsetMs;
+    return (this.#localTimes.nextRun(new Date(ms + offsetMs))?.getTime() ?? Infinity) - offsetMs;
   }
 }
 
 /** Splits {@link CronSchedule.text}. */
-export function partsOfSchedule(text: string): Pick<CronSchedule, 'cron' | 'timeZone'> {
+export function splitSchedule(text: string): Pick<CronSchedule, 'cron' | 'timeZone'> {
   const end = text.lastIndexOf(' ');
   return { cron: text.slice(0, end), timeZone: text.slice(end + 1) };
 }

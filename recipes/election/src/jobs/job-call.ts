@@ -15,11 +15,11 @@ import type { ContextTask, JobContext, ScheduledRun } from './job-run.ts';
  * `interrupted`: the task threw the job's or term's abort reason. `done late`: it blocked the event
  * loop past `maxMs` and returned before its signal aborted.
  */
-export type CallEnd =
+export type TaskOutcome =
   | { readonly state: 'succeeded'; readonly wasStopped: boolean }
   | { readonly state: 'failed' | 'interrupted' | 'done late'; readonly error: unknown };
 
-interface Callee {
+interface TaskSpec {
   readonly name: string;
   readonly task: ContextTask;
   readonly maxMs: number | undefined;
@@ -38,11 +38,11 @@ interface CallSignals {
 
 /** Calls a job's task once, enforcing its time limit. Never rejects. */
 export async function callTask(
-  { name, task, maxMs, keepAlive }: Callee,
+  { name, task, maxMs, keepAlive }: TaskSpec,
   term: Term,
   run: Omit<ScheduledRun, 'stop'>,
   { jobStop, over }: CallSignals,
-): Promise<CallEnd> {
+): Promise<TaskOutcome> {
   const stop = new AbortController();
   // Linked first, so that locks check whether the task awaits them before it reacts to its signal.
   const lockLimit = new LinkedController(stop.signal);
@@ -67,7 +67,7 @@ export async function callTask(
   const threadMs = keepAlive === 'worker' ? Infinity : (maxMs ?? Infinity);
   const heldMs = keepAlive === 'loop' ? 0 : threadMs;
   const locks = { session, maxMs: heldMs, late: lockLimit.signal, over: over.signal };
-  const call = async (): Promise<CallEnd> => {
+  const call = async (): Promise<TaskOutcome> => {
     try {
       await TaskLocks.during(locks, work);
       return { state: 'succeeded', wasStopped: signal.aborted };

@@ -15,7 +15,7 @@ import type { JobRecord } from './job-record.ts';
 import { recordSuffix, wholeJobRecord } from './job-record-format.ts';
 import type { JobReports } from './job-reports.ts';
 import { resultsMax } from './job-results.ts';
-import { denial } from './job-status.ts';
+import { catchDenied } from './job-status.ts';
 import { answerIn, requestsPrefixOf } from './run-requests.ts';
 
 /** The keys of a job, as the leader has read them. */
@@ -32,7 +32,7 @@ export interface JobKeys {
   readonly ranges: readonly Selector[];
 }
 
-interface Reading {
+interface ReadResult {
   readonly header: { readonly clusterId: string; readonly revision: number };
   /** For each range; undefined if the user may not read it. */
   readonly results: readonly ({ readonly kvs: readonly KeyValue[] } | undefined)[];
@@ -71,7 +71,7 @@ export class JobFeed {
   /** @throws any error of a read. */
   async read(call: CallOptions): Promise<JobKeys> {
     const success = this.#ranges.map((range) => op.range(range));
-    const all = await this.#client.txn({ success }, call).catch(denial);
+    const all = await this.#client.txn({ success }, call).catch(catchDenied);
     const { header, results } = all instanceof DeniedError ? await this.#readPermitted(call) : all;
     const [records, pauses, requests, claims = []] = results.map((result) => result?.kvs);
     const kv = records?.[0];
@@ -89,10 +89,10 @@ export class JobFeed {
   }
 
   /** A role created for an earlier version may only cover the keys that version used. */
-  async #readPermitted(call: CallOptions): Promise<Reading> {
+  async #readPermitted(call: CallOptions): Promise<ReadResult> {
     const [recordKey, pauseKey, requestKeys, claimKeys] = this.#ranges;
-    const read = (range: Selector, lack: string): Promise<Reading['results'][number]> =>
-      this.#client.range(range, call).catch((error) => void this.#reportOnce(lack, denial(error)));
+    const read = (range: Selector, lack: string): Promise<ReadResult['results'][number]> =>
+      this.#client.range(range, call).catch((error) => void this.#reportOnce(lack, catchDenied(error)));
     const record = await this.#client.range(recordKey, call);
     const others = [
       read(pauseKey, 'cannot be paused'),

@@ -5,7 +5,7 @@ import { ElectionKeys } from '../keys.ts';
 import { type JobStatus, jobExists, jobsNamed } from './job-status.ts';
 
 /** The number of jobs that are read at the same time. */
-const atOnce = 50;
+const concurrency = 50;
 
 /**
  * Returns the jobs whose names start with a prefix (by default, all jobs), sorted by name. Scans
@@ -25,8 +25,8 @@ export async function listJobs(
   }
   const jobs = [...names].sort().filter(isJobName);
   const found: JobStatus[] = [];
-  for (let at = 0; at < jobs.length; at += atOnce) {
-    const some = jobs.slice(at, at + atOnce).map((name) => jobsNamed(client, name, call));
+  for (let at = 0; at < jobs.length; at += concurrency) {
+    const some = jobs.slice(at, at + concurrency).map((name) => jobsNamed(client, name, call));
     found.push(...(await Promise.all(some)).flat());
   }
   // Other programs can use such keys too.

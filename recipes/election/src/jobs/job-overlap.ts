@@ -8,7 +8,7 @@ import { type Attempt, withOverlap } from './job-record.ts';
 import { encodeJobRecord, recordSuffix } from './job-record-format.ts';
 
 /** A running task whose process has lost leadership. */
-interface Straggler {
+interface DeposedTask {
   readonly run: Attempt;
   /** Aborts when the task has returned or thrown. Its reason is that time, by the wall clock. */
   readonly over: AbortSignal;
@@ -30,19 +30,19 @@ const retryMs = 1_000;
  */
 export async function watchForOverlap(
   { client, name, feed, ended }: Dependencies,
-  { run, over }: Straggler,
+  { run, over }: DeposedTask,
 ): Promise<boolean> {
   const key = name + recordSuffix;
   const left = new LinkedController(ended, client.closing);
   const either = new LinkedController(left.signal, over);
   try {
     for (;;) {
-      const isLastLook = either.signal.aborted;
+      const isFinalCheck = either.signal.aborted;
       try {
         const keys = await feed.read({});
         const record = withOverlap(keys.record, run, over.aborted ? over.reason : Infinity);
         if (record === undefined) {
-          if (isLastLook) return false;
+          if (isFinalCheck) return false;
           await feed.wait(keys, Infinity, either.signal);
           continue;
         }

@@ -36,7 +36,7 @@ export async function pauseJob(
   options: CallOptions & { readonly by?: string | undefined } = {},
 ): Promise<JobPause> {
   const { by = processName(), ...call } = options;
-  const queue = await existing(client, name, call);
+  const queue = await readExistingJob(client, name, call);
   const key = name + pauseSuffix;
   const value = JSON.stringify({ pausedBy: by, pausedAt: client.clock.wall() });
   const { results } = await client.txn(
@@ -61,7 +61,7 @@ export async function resumeJob(
   name: string,
   call: CallOptions = {},
 ): Promise<boolean> {
-  await existing(client, name, call);
+  await readExistingJob(client, name, call);
   const [pauseKey, recordKey] = [name + pauseSuffix, name + recordSuffix];
   for (;;) {
     const { results } = await client.txn({ success: [op.get(pauseKey), op.get(recordKey)] }, call);
@@ -81,7 +81,7 @@ export async function resumeJob(
   }
 }
 
-async function existing(
+async function readExistingJob(
   client: Client,
   name: string,
   call: CallOptions,

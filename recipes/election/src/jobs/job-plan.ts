@@ -10,7 +10,7 @@ import type { JobRecord, Progress } from './job-record.ts';
  */
 export type MissedRuns = 'latest' | 'each' | 'skip';
 
-export interface Now {
+export interface ClockReading {
   readonly wallMs: number;
   /** For interval jobs: the monotonic time since the last scheduled start. */
   readonly sinceStartMs: number;
@@ -21,13 +21,13 @@ export interface Wait {
   readonly ms: number;
 }
 
-export interface Due {
+export interface DueRun {
   readonly kind: 'due';
   readonly scheduledAt: number;
   readonly progress: Progress;
 }
 
-export interface Missed {
+export interface MissedTimes {
   readonly kind: 'missed';
   /** At most `missedMax` of them. */
   readonly times: readonly number[];
@@ -36,21 +36,21 @@ export interface Missed {
 }
 
 /** The record's schedule is missing or differs from this leader's. */
-export interface Changed {
+export interface ScheduleChange {
   readonly kind: 'changed';
   readonly progress: Progress;
 }
 
 /** A job's schedule, as pure functions. Each returned `progress` is the state after the step. */
 export interface JobPlan {
-  next(record: JobRecord, now: Now): Wait | Due | Missed | Changed;
+  next(record: JobRecord, now: ClockReading): Wait | DueRun | MissedTimes | ScheduleChange;
   /** Returns the next scheduled time after the given one. */
   after(scheduledAt: number): number;
   /**
    * Returns the scheduled times up to `untilMs` that are skipped because of a pause or restore, if
    * any.
    */
-  passOver(record: JobRecord, untilMs: number, why: 'paused' | 'restored'): Missed | undefined;
+  passOver(record: JobRecord, untilMs: number, why: 'paused' | 'restored'): MissedTimes | undefined;
   /** Returns the time of a run that was requested. The later runs remain as scheduled. */
-  requested(record: JobRecord, now: Now): Due | Wait;
+  requested(record: JobRecord, now: ClockReading): DueRun | Wait;
 }

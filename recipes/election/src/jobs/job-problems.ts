@@ -49,16 +49,16 @@ export const toleranceMs = 60_000;
  */
 export function jobProblems(job: JobFacts, nowMs: number = Date.now()): readonly JobProblem[] {
   if (job.pause !== undefined) return [];
-  const delay = delayOf(job, nowMs);
-  const setback = job.setback && setbackOf(job.setback);
+  const delay = delayProblem(job, nowMs);
+  const setback = job.setback && resultProblem(job.setback);
   // A delay explains the missed runs.
   const first = setback?.kind === 'missed' ? [delay ?? setback] : [setback, delay];
-  return [...first, overlapOf(job), absenceOf(job), clockOf(job, nowMs)].filter(
+  return [...first, overlapProblem(job), noProcessProblem(job), clockProblem(job, nowMs)].filter(
     (one) => one !== undefined,
   );
 }
 
-function setbackOf(result: JobResult): JobProblem {
+function resultProblem(result: JobResult): JobProblem {
   const remark = remarkOn(result);
   if (!isRun(result)) {
     const summary = result.count === 1 ? 'missed a run' : 'missed several runs';
@@ -74,7 +74,7 @@ function setbackOf(result: JobResult): JobProblem {
  * An overlap is reported until two later runs have finished, because the first may be the one it
  * overlapped with.
  */
-function overlapOf({ history = [] }: JobFacts): JobProblem | undefined {
+function overlapProblem({ history = [] }: JobFacts): JobProblem | undefined {
   const run = history
     .filter(isRun)
     .slice(0, 2)
@@ -84,7 +84,7 @@ function overlapOf({ history = [] }: JobFacts): JobProblem | undefined {
   return { kind: 'overlapped', summary: 'had overlapping runs', detail, since: run.startedAt };
 }
 
-function delayOf(
+function delayProblem(
   { lastRun, nextAt, lastMissedAt, blockedBy }: JobFacts,
   nowMs: number,
 ): JobProblem | undefined {
@@ -95,8 +95,8 @@ function delayOf(
     return isLate ? { kind: 'late', summary: 'is late', detail, since: dueAt } : undefined;
   }
   // `nextAt` moves on when the leader records a miss.
-  const hasCostRun = lastMissedAt !== undefined && lastMissedAt > lastRun.startedAt;
-  if (!isLate && !hasCostRun) return undefined;
+  const causedMiss = lastMissedAt !== undefined && lastMissedAt > lastRun.startedAt;
+  if (!isLate && !causedMiss) return undefined;
   const cause =
     blockedBy === undefined ? `run ${lastRun.number} is still in progress` : claimText(blockedBy);
   const detail = `${cause}, so later runs cannot start`;
@@ -107,14 +107,14 @@ export function claimText(blockedBy: string): string {
   return `${blockedBy} lost leadership but is still running its task`;
 }
 
-function absenceOf({ leader, schedule }: JobFacts): JobProblem | undefined {
+function noProcessProblem({ leader, schedule }: JobFacts): JobProblem | undefined {
   if (leader !== undefined || schedule?.kind === 'command') return undefined;
   const detail =
     'no process is running this job; start the program that defines it, or remove the job';
   return { kind: 'no-process', summary: 'has no process', detail, since: undefined };
 }
 
-function clockOf({ nextAt, lastRun, schedule }: JobFacts, nowMs: number): JobProblem | undefined {
+function clockProblem({ nextAt, lastRun, schedule }: JobFacts, nowMs: number): JobProblem | undefined {
   const summary = 'is ahead of schedule';
   if (schedule?.kind === 'command' && lastRun && +lastRun.startedAt > nowMs + toleranceMs) {
     const detail = `run ${lastRun.number} has a start time in the future (${lastRun.startedAt.toISOString()}); check the clocks on its host and on this machine`;

@@ -6,7 +6,7 @@ import { type CallOptions, type Client, CompactedError, type KeyValue } from '@l
 import { objectIn } from '@lockstep/locks/internal';
 import {
   type Attempt,
-  type End,
+  type AttemptEnd,
   interrupted,
   type JobRecord,
   lastAttemptOf,
@@ -22,7 +22,7 @@ import {
   missTexts,
   type Result,
   resultsMax,
-  unstarted,
+  unstartedRuns,
   withResult,
 } from './job-results.ts';
 
@@ -95,7 +95,7 @@ function attemptFields({ attempt, isRequested, host }: AttemptFacts): Fields {
   };
 }
 
-function endFields(end: End, length: number): Fields {
+function endFields(end: AttemptEnd, length: number): Fields {
   if (end.state === 'interrupted') return { wasStopped: end.wasStopped };
   const { endedAt } = end;
   if (end.state === 'succeeded') return { endedAt, wasStopped: end.wasStopped || undefined };
@@ -175,7 +175,7 @@ function withResultsOf(known: readonly Result[], record: JobRecord): readonly Re
   if (first === undefined || last === undefined) return results;
   if (known.some((one) => !isRun(one) && one.lastScheduledAt >= last)) return results;
   const reason = pause.kind === 'none' ? 'late' : 'paused';
-  return withResult(results, unstarted(reason, first, last, unreported.length));
+  return withResult(results, unstartedRuns(reason, first, last, unreported.length));
 }
 
 function progressIn(fields: Fields): Progress {
@@ -221,7 +221,7 @@ function attemptFactsIn({ attempt, isRequested, host }: Fields): AttemptFacts {
   return { attempt: numberIn(attempt) ?? 1, isRequested: isRequested === true, host: textIn(host) };
 }
 
-function endIn(fields: Fields): End {
+function endIn(fields: Fields): AttemptEnd {
   const [endedAt, error] = [numberIn(fields.endedAt), textIn(fields.error)];
   if (endedAt === undefined) return fields.wasStopped === true ? stoppedCleanly : interrupted;
   if (error !== undefined) return { state: 'failed', endedAt, error, cause: textIn(fields.cause) };
@@ -234,7 +234,7 @@ function resultIn(value: unknown): Result | undefined {
   if (number === undefined || scheduledAt === undefined || time === undefined) return undefined;
   const details = row[3];
   if (typeof details === 'string')
-    return unstarted(isMissReason(details) ? details : 'late', scheduledAt, time, number);
+    return unstartedRuns(isMissReason(details) ? details : 'late', scheduledAt, time, number);
   const fields = fieldsIn(details);
   const run = { number, scheduledAt, startedAt: time, ...attemptFactsIn(fields), ...endIn(fields) };
   return fields.hasOverlapped === true ? { ...run, hasOverlapped: true } : run;

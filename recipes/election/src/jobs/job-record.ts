@@ -48,13 +48,13 @@ export type PauseProgress =
  */
 export type Phase =
   | { readonly kind: 'new' }
-  | Running
-  | Retrying
-  | Stopped
-  | { readonly kind: 'ended'; readonly run: Attempt; readonly end: End }
+  | RunningPhase
+  | RetryingPhase
+  | StoppedPhase
+  | { readonly kind: 'ended'; readonly run: Attempt; readonly end: AttemptEnd }
   | { readonly kind: 'untracked'; readonly run: Attempt };
 
-export interface Running {
+export interface RunningPhase {
   readonly kind: 'running';
   readonly run: Attempt;
   /** The fencing token of the leader that has started the attempt. */
@@ -62,10 +62,10 @@ export interface Running {
   readonly hasRetry: boolean;
 }
 
-export interface Retrying {
+export interface RetryingPhase {
   readonly kind: 'retrying';
   readonly run: Attempt;
-  readonly end: End;
+  readonly end: AttemptEnd;
   readonly retryAt: number;
 }
 
@@ -73,7 +73,7 @@ export interface Retrying {
  * A graceful shutdown ended the run. Its process may exit immediately, so the next leader reports
  * it.
  */
-export interface Stopped {
+export interface StoppedPhase {
   readonly kind: 'stopped';
   readonly run: Attempt;
   readonly token: number;
@@ -95,7 +95,7 @@ export interface Attempt {
   readonly host: string | undefined;
 }
 
-export type End =
+export type AttemptEnd =
   | { readonly state: 'succeeded'; readonly endedAt: number; readonly wasStopped: boolean }
   | {
       readonly state: 'failed';
@@ -105,8 +105,8 @@ export type End =
     }
   | { readonly state: 'interrupted'; readonly wasStopped?: true | undefined };
 
-export const interrupted: End = { state: 'interrupted' };
-export const stoppedCleanly: End = { state: 'interrupted', wasStopped: true };
+export const interrupted: AttemptEnd = { state: 'interrupted' };
+export const stoppedCleanly: AttemptEnd = { state: 'interrupted', wasStopped: true };
 
 export function lastAttemptOf({ phase }: JobRecord): Attempt | undefined {
   return phase.kind === 'new' ? undefined : phase.run;
@@ -127,12 +127,12 @@ export function nextRunOf(
   return { ...start, number, attempt: 1, stops: 0, lastStartedAt: last?.startedAt };
 }
 
-export function resultOf({ lastStartedAt: _, stops: __, ...run }: Attempt, end: End): Result {
+export function resultOf({ lastStartedAt: _, stops: __, ...run }: Attempt, end: AttemptEnd): Result {
   return { ...run, ...end };
 }
 
 /** Ends a run, with no further retries. */
-export function withEnd(record: JobRecord, run: Attempt, end: End): JobRecord {
+export function withEnd(record: JobRecord, run: Attempt, end: AttemptEnd): JobRecord {
   return {
     ...record,
     phase: { kind: 'ended', run, end },
@@ -165,7 +165,7 @@ export function withOverlap(
 }
 
 /** Ends an attempt. Until the run ends, its result is its last failure, if it has one. */
-export function withRetry(record: JobRecord, run: Attempt, end: End, retryAt: number): JobRecord {
+export function withRetry(record: JobRecord, run: Attempt, end: AttemptEnd, retryAt: number): JobRecord {
   const { results } = record;
   const isNews =
     end.state === 'failed' || !results.some((one) => isRun(one) && one.number === run.number);

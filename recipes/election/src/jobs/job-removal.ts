@@ -28,8 +28,8 @@ export async function removeJob(
       { ...call, keysOnly: true, sortTarget: 'create', sortOrder: 'descend', limit: 1 },
     );
     const [job, command] = await jobsNamed(client, name, call);
-    const ofCommand = ` (to clear only the history of its crontab runs, delete the key ${name}${commandSuffix})`;
-    const inUse = `a process is still running the job ${shown}; remove the job from that program first${command ? ofCommand : ''}`;
+    const crontabHint = ` (to clear only the history of its crontab runs, delete the key ${name}${commandSuffix})`;
+    const inUse = `a process is still running the job ${shown}; remove the job from that program first${command ? crontabHint : ''}`;
     const isCommand = job.schedule?.kind === 'command';
     if (job.lastRun?.state === 'running') throw invalid(inUse);
     if (!isCommand && (await readCandidates(client, keys, call)).candidates.length > 0)

@@ -42,13 +42,13 @@ export class JobReports {
 
   error(error: unknown, details: RunDetails = {}): void {
     this.#report(error, details, () =>
-      textOf(error).includes(this.#shownName) ? error : this.#named(error),
+      textOf(error).includes(this.#shownName) ? error : this.#withJobName(error),
     );
   }
 
   /** Reports an error of the task. Its warning shows where it was thrown, and its causes. */
   failure(error: unknown, details: RunDetails): void {
-    this.#report(error, details, () => this.#traced(error));
+    this.#report(error, details, () => this.#withStacks(error));
   }
 
   #report(error: unknown, details: RunDetails, warning: () => unknown): void {
@@ -57,11 +57,11 @@ export class JobReports {
     const report = async (): Promise<void> => onError(error, { job: this.#name, ...details });
     report().catch((fault: unknown) => {
       warn(warning());
-      if (fault !== error) warn(this.#traced(fault));
+      if (fault !== error) warn(this.#withStacks(fault));
     });
   }
 
-  #named(error: unknown): Error {
+  #withJobName(error: unknown): Error {
     const message = textOf(error);
     const start = message.includes(this.#shownName) ? '' : `job ${this.#shownName}: `;
     const named = new Error(start + message, { cause: error });
@@ -70,11 +70,11 @@ export class JobReports {
   }
 
   /** Node prints the `detail` of a warning below its message. */
-  #traced(error: unknown): Error {
+  #withStacks(error: unknown): Error {
     const stacks = [error, ...causesOf(error)].map((one) =>
       one instanceof Error && typeof one.stack === 'string' ? one.stack : textOf(one),
     );
-    return Object.assign(this.#named(error), { detail: stacks.join('\ncaused by ') });
+    return Object.assign(this.#withJobName(error), { detail: stacks.join('\ncaused by ') });
   }
 }
 

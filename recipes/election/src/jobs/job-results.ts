@@ -65,7 +65,7 @@ export function isRun<Time>(result: JobResult<Time>): result is RunResult<Time> 
   return result.state !== 'missed' && result.state !== 'paused';
 }
 
-export function unstarted(
+export function unstartedRuns(
   reason: MissReason,
   scheduledAt: number,
   lastScheduledAt: number,

@@ -10,14 +10,14 @@ import { type LeaseHold, LinkedController, stoppingOf } from '@lockstep/client/i
 import { detectLoss, isStopReason, Refusals, whenAborted } from '@lockstep/locks/internal';
 import { MissedRunError, OverdueRunError } from '../errors.ts';
 import type { Term } from '../term.ts';
-import { type CallEnd, callTask } from './job-call.ts';
+import { type TaskOutcome, callTask } from './job-call.ts';
 import { claimsPrefixOf } from './job-claim.ts';
 import { JobFeed, type JobKeys } from './job-feed.ts';
 import { watchForOverlap } from './job-overlap.ts';
 import { pauseSuffix } from './job-pause.ts';
-import type { Now } from './job-plan.ts';
+import type { ClockReading } from './job-plan.ts';
 import { toleranceMs } from './job-problems.ts';
-import { type Attempt, type End, interrupted, type JobRecord } from './job-record.ts';
+import { type Attempt, type AttemptEnd, interrupted, type JobRecord } from './job-record.ts';
 import { encodeJobRecord, recordSuffix } from './job-record-format.ts';
 import { causeTextOf, detailsOf, type JobReports, type RunDetails, textOf } from './job-reports.ts';
 import { isRun, missedMax, missTexts, overlapText } from './job-results.ts';
@@ -112,7 +112,7 @@ export class JobRuns {
     while (!halt.aborted) {
       try {
         const keys = await this.#feed.read({ signal: halt });
-        await this.#take(this.#stepFor(keys), keys);
+        await this.#runStep(this.#stepFor(keys), keys);
         refusals.note();
       } catch (error) {
         if (isStopReason(error, halt)) break;
@@ -146,7 +146,7 @@ export class JobRuns {
   }
 
   /** Reads the clocks. The first reading in a period ties its start to the monotonic clock. */
-  #now({ progress }: JobRecord): Now {
+  #now({ progress }: JobRecord): ClockReading {
     const { clock } = this.#job.client;
     const [wallMs, nowMs] = [clock.wall(), clock.now()];
     if (progress.kind !== 'period') return { wallMs, sinceStartMs: 0 };
@@ -157,7 +157,7 @@ export class JobRuns {
     return { wallMs, sinceStartMs: nowMs - this.#period.ms };
   }
 
-  async #take(step: Step, keys: JobKeys): Promise<unknown> {
+  async #runStep(step: Step, keys: JobKeys): Promise<unknown> {
     const { client, name } = this.#job;
     switch (step.kind) {
       case 'wait':
@@ -165,9 +165,9 @@ export class JobRuns {
         return this.#feed.wait(keys, step.ms, this.#halt.signal);
       case 'start':
       case 'start on request':
-        return this.#holding((hold) => this.#start(step, step.run, keys, hold));
+        return this.#withLeaseHold((hold) => this.#start(step, step.run, keys, hold));
       case 'call':
-        return this.#holding((hold) => this.#call(step.run, keys, hold));
+        return this.#withLeaseHold((hold) => this.#call(step.run, keys, hold));
       case 'report':
         this.#reportMissed(keys.record);
         return this.#write(step, keys);
@@ -213,7 +213,7 @@ export class JobRuns {
    * Keeps the job on this process while `work` runs, even if the term is lost or the event loop is
    * blocked.
    */
-  async #holding(work: (hold: LeaseHold) => Promise<void>): Promise<void> {
+  async #withLeaseHold(work: (hold: LeaseHold) => Promise<void>): Promise<void> {
     const { name, rules } = this.#job;
     const { session, key } = this.#term;
     const hold = await session.hold({
@@ -256,7 +256,7 @@ export class JobRuns {
   }
 
   /** Calls the task, and remembers and reports how it has ended. */
-  async #perform(run: Attempt, keys: JobKeys, hold: LeaseHold): Promise<CallEnd> {
+  async #perform(run: Attempt, keys: JobKeys, hold: LeaseHold): Promise<TaskOutcome> {
     const { number, attempt, scheduledAt, startedAt, lastStartedAt } = run;
     const shown = {
       number,
@@ -267,7 +267,7 @@ export class JobRuns {
     };
     this.#memory.call = { kind: 'running' };
     const over = new AbortController();
-    const forget = whenAborted(this.#term.lost, () => void this.#watchStraggler(run, over.signal));
+    const forget = whenAborted(this.#term.lost, () => void this.#watchDeposedTask(run, over.signal));
     const forgetStop = whenAborted(
       this.#halt.signal,
       () => void this.#recordStop(run, over.signal),
@@ -291,7 +291,7 @@ export class JobRuns {
    * Any error counts, because a task may wrap its abort reason or fail because a child process was
    * killed.
    */
-  async #isCleanStop(called: CallEnd): Promise<boolean> {
+  async #isCleanStop(called: TaskOutcome): Promise<boolean> {
     const error = 'error' in called ? called.error : undefined;
     if (error instanceof DeadlineError && error.waitedFor === 'task') return false;
     const { client, rules } = this.#job;
@@ -316,7 +316,7 @@ export class JobRuns {
     }
   }
 
-  async #watchStraggler(run: Attempt, over: AbortSignal): Promise<void> {
+  async #watchDeposedTask(run: Attempt, over: AbortSignal): Promise<void> {
     const { client, name } = this.#job;
     const around = { client, name, feed: this.#feed, ended: this.#ended };
     if (!(await watchForOverlap(around, { run, over }))) return;
@@ -349,11 +349,11 @@ export class JobRuns {
 
   /** Waits for the task to finish, reporting periodically while the next run is overdue. */
   async #supervise(
-    call: Promise<CallEnd>,
+    call: Promise<TaskOutcome>,
     run: Attempt,
     keys: JobKeys,
     hold: LeaseHold,
-  ): Promise<CallEnd> {
+  ): Promise<TaskOutcome> {
     const { client, name, maxMs, rules } = this.#job;
     const { clock } = client;
     const over = new AbortController();
@@ -383,7 +383,7 @@ export class JobRuns {
       const keys = await this.#feed.read({});
       const step = this.#stepFor(keys);
       if (step.kind === 'wait') return;
-      await this.#take(step, keys);
+      await this.#runStep(step, keys);
       if (step.kind === 'report') return;
     }
   }
@@ -436,7 +436,7 @@ export class JobRuns {
   }
 }
 
-function endOf(called: CallEnd, endedAt: number): End {
+function endOf(called: TaskOutcome, endedAt: number): AttemptEnd {
   if (called.state === 'succeeded') return { ...called, endedAt };
   if (called.state === 'interrupted') return interrupted;
   const { error } = called;

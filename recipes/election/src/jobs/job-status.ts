@@ -3,7 +3,7 @@ import type { ElectionCandidate } from '../candidate.ts';
 import { electionStateOf, readCandidates } from '../candidate-queue.ts';
 import { ElectionKeys } from '../keys.ts';
 import { readCommand } from './command-runs.ts';
-import { CronSchedule, partsOfSchedule } from './cron-schedule.ts';
+import { CronSchedule, splitSchedule } from './cron-schedule.ts';
 import { claimHolderOf } from './job-claim.ts';
 import { type JobPause, pauseIn, pauseSuffix } from './job-pause.ts';
 import {
@@ -126,8 +126,8 @@ export async function jobsNamed(
   const keys = new ElectionKeys(name, 'job');
   // A role may permit the keys of only one kind of job.
   const [job, command] = await Promise.all([
-    periodicStatusOf(client, keys, undefined, call).catch(denial),
-    commandStatusOf(client, name, call).catch(denial),
+    periodicStatusOf(client, keys, undefined, call).catch(catchDenied),
+    commandStatusOf(client, name, call).catch(catchDenied),
   ]);
   if (command instanceof DeniedError || !jobExists(command)) {
     if (job instanceof DeniedError) throw job;
@@ -137,7 +137,7 @@ export async function jobsNamed(
 }
 
 /** Returns a DeniedError, and throws any other error. */
-export function denial(error: unknown): DeniedError {
+export function catchDenied(error: unknown): DeniedError {
   if (error instanceof DeniedError) return error;
   throw error;
 }
@@ -207,7 +207,7 @@ function timesOf(progress: Progress): Pick<JobStatus, 'nextAt' | 'schedule'> {
     case 'cron':
       return {
         nextAt: dateOf(CronSchedule.from(progress.schedule)?.next(progress.until)),
-        schedule: { kind: 'cron', ...partsOfSchedule(progress.schedule) },
+        schedule: { kind: 'cron', ...splitSchedule(progress.schedule) },
       };
   }
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CronPlan } from './cron-plan.ts';
 import { CronSchedule } from './cron-schedule.ts';
-import { type Attempt, type End, interrupted, type JobRecord } from './job-record.ts';
+import { type Attempt, type AttemptEnd, interrupted, type JobRecord } from './job-record.ts';
 import { encodeJobRecord, jobRecordIn } from './job-record-format.ts';
 import { type JobRules, type JobView, nextStep, type Step } from './job-step.ts';
 import { PeriodPlan } from './period-plan.ts';
@@ -22,8 +22,8 @@ const run: Attempt = {
   isRequested: false,
   host: 'a',
 };
-const succeeded: End = { state: 'succeeded', endedAt: 70_000, wasStopped: true };
-const failed: End = { state: 'failed', endedAt: 70_000, error: 'no mail', cause: 'no route' };
+const succeeded: AttemptEnd = { state: 'succeeded', endedAt: 70_000, wasStopped: true };
+const failed: AttemptEnd = { state: 'failed', endedAt: 70_000, error: 'no mail', cause: 'no route' };
 const record: JobRecord = {
   ...jobRecordIn(undefined),
   progress: { kind: 'cron', schedule: schedule.text, until: 60_000 },
@@ -50,7 +50,7 @@ const seen =
 const stored =
   (part: Partial<JobRecord>): Fact =>
   (view) => ({ ...view, record: { ...view.record, ...part } });
-const ended = (end: End, isDone = end === succeeded): Fact =>
+const ended = (end: AttemptEnd, isDone = end === succeeded): Fact =>
   seen({ call: { kind: 'ended', run, end, at: 70_000, isDone, isCleanStop: false } });
 const running = stored({ phase: { kind: 'running', run, token: 1, hasRetry: true } });
 const retrying = stored({ phase: { kind: 'retrying', run, end: interrupted, retryAt: 75_000 } });

@@ -1,20 +1,20 @@
 /** What the leader of a job does next. */
-import type { Due, JobPlan, Missed, Now, Wait } from './job-plan.ts';
+import type { DueRun, JobPlan, MissedTimes, ClockReading, Wait } from './job-plan.ts';
 import {
   type Attempt,
-  type End,
+  type AttemptEnd,
   interrupted,
   type JobRecord,
   nextRunOf,
-  type Retrying,
-  type Running,
+  type RetryingPhase,
+  type RunningPhase,
   stoppedCleanly,
   wasBusyAt,
   withEnd,
   withOverlap,
   withRetry,
 } from './job-record.ts';
-import { type MissReason, unstarted, withResult } from './job-results.ts';
+import { type MissReason, unstartedRuns, withResult } from './job-results.ts';
 
 export interface JobRules {
   readonly plan: JobPlan;
@@ -32,7 +32,7 @@ export type Call =
   | {
       readonly kind: 'ended';
       readonly run: Attempt;
-      readonly end: End;
+      readonly end: AttemptEnd;
       readonly at: number;
       /** Whether the task has finished its work, so that no retry follows. */
       readonly isDone: boolean;
@@ -76,7 +76,7 @@ export type Step = Wait | Change | { readonly kind: 'call'; readonly run: Attemp
 const stopsMax = 10;
 
 /** Returns one step. Each makes at most one write, so the next leader can continue after any. */
-export function nextStep(view: JobView, now: Now): Step {
+export function nextStep(view: JobView, now: ClockReading): Step {
   const { record, clusterId, restoredAt } = view;
   const { phase, unreported } = record;
   const end = endStep(view);
@@ -124,7 +124,7 @@ export function endStep({ record, call, rules }: JobView): Change | undefined {
     return { kind: 'end', run, record: withRetry(record, phase.run, end, at + rules.retryDelayMs) };
   }
   if (isRetried(call, rules)) {
-    const isFree = isCleanStop && isFreeStop(run, rules, at);
+    const isFree = isCleanStop && earnsFreeRetry(run, rules, at);
     const counted = isFree ? { ...run, stops: run.stops + 1 } : run;
     return { kind: 'end', run, record: withRetry(record, counted, end, at + rules.retryDelayMs) };
   }
@@ -144,7 +144,7 @@ export function endStep({ record, call, rules }: JobView): Change | undefined {
 export function stopStep({ record, rules }: JobView, run: Attempt, at: number): Change | undefined {
   const { phase } = record;
   if (phase.kind !== 'running' || !isSameAttempt(phase.run, run)) return undefined;
-  if (phase.run.stops > run.stops || !isFreeStop(run, rules, at)) return undefined;
+  if (phase.run.stops > run.stops || !earnsFreeRetry(run, rules, at)) return undefined;
   const counted = { ...phase, run: { ...run, stops: run.stops + 1 }, hasRetry: true };
   return { kind: 'note stop', run, record: { ...record, phase: counted } };
 }
@@ -152,14 +152,14 @@ export function stopStep({ record, rules }: JobView, run: Attempt, at: number): 
 /** Returns whether another attempt follows a call that has ended. */
 export function isRetried(call: Extract<Call, { kind: 'ended' }>, rules: JobRules): boolean {
   const { run, at, isDone, isCleanStop } = call;
-  return !isDone && (hasRetry(run, rules) || (isCleanStop && isFreeStop(run, rules, at)));
+  return !isDone && (hasRetry(run, rules) || (isCleanStop && earnsFreeRetry(run, rules, at)));
 }
 
 /**
  * Returns whether an attempt ended by a graceful shutdown at this time is exempt from the retry
  * limit.
  */
-function isFreeStop(run: Attempt, rules: JobRules, at: number): boolean {
+function earnsFreeRetry(run: Attempt, rules: JobRules, at: number): boolean {
   return rules.retries > 0 && run.stops < stopsMax && at < rules.plan.after(run.scheduledAt);
 }
 
@@ -172,7 +172,7 @@ function isSameAttempt(one: Attempt, other: Attempt): boolean {
 }
 
 /** While the task runs, only records missed times. */
-function busyStep({ record, rules }: JobView, now: Now): Step {
+function busyStep({ record, rules }: JobView, now: ClockReading): Step {
   const next = rules.plan.next(record, now);
   if (next.kind === 'missed') return missStep(record, next);
   if (next.kind === 'changed')
@@ -191,7 +191,7 @@ function restoreStep({ record, rules, clusterId }: JobView, restoredAt: number):
   return { kind: 'pass restore', record: { ...passed, clusterId } };
 }
 
-function runningStep({ record, rules, token, call }: JobView, phase: Running, now: Now): Step {
+function runningStep({ record, rules, token, call }: JobView, phase: RunningPhase, now: ClockReading): Step {
   const { run } = phase;
   if (phase.token === token && call.kind === 'none') return { kind: 'call', run };
   if (!hasRetry(run, rules)) return giveUp(record, run, interrupted);
@@ -199,18 +199,18 @@ function runningStep({ record, rules, token, call }: JobView, phase: Running, no
   return { kind: 'plan retry', run, record: withRetry(record, run, interrupted, retryAt) };
 }
 
-function giveUp(record: JobRecord, run: Attempt, end: End): Change {
+function giveUp(record: JobRecord, run: Attempt, end: AttemptEnd): Change {
   return { kind: 'give up', run, record: withEnd(record, run, end) };
 }
 
-function dropRetry(record: JobRecord, { run, end }: Retrying): Change {
+function dropRetry(record: JobRecord, { run, end }: RetryingPhase): Change {
   return { kind: 'drop retry', run, record: withEnd(record, run, end) };
 }
 
 /**
  * Returns undefined if the job is not paused and every run skipped by its last pause has a result.
  */
-function pauseStep(view: JobView, now: Now): Step | undefined {
+function pauseStep(view: JobView, now: ClockReading): Step | undefined {
   const { record, rules, pausedAt, isRequested, pauseReportInMs } = view;
   const { pause } = record;
   const isPaused = pausedAt !== undefined;
@@ -234,28 +234,28 @@ function pauseStep(view: JobView, now: Now): Step | undefined {
 }
 
 /** Returns the runs that had already been missed as of `wallMs`. */
-function missedBy({ record, rules }: JobView, wallMs: number, now: Now): Missed | undefined {
-  const next = rules.plan.next(record, setBack(now, wallMs));
+function missedBy({ record, rules }: JobView, wallMs: number, now: ClockReading): MissedTimes | undefined {
+  const next = rules.plan.next(record, rewindTo(now, wallMs));
   return next.kind === 'missed' ? next : undefined;
 }
 
 /** Returns whether the next run was already due when the last one ended. */
-function followsDirectly({ record, rules }: JobView, now: Now): boolean {
+function followsDirectly({ record, rules }: JobView, now: ClockReading): boolean {
   const { phase } = record;
   if (phase.kind !== 'ended' || phase.end.state === 'interrupted') return false;
-  return rules.plan.next(record, setBack(now, phase.end.endedAt)).kind === 'due';
+  return rules.plan.next(record, rewindTo(now, phase.end.endedAt)).kind === 'due';
 }
 
-function setBack(now: Now, wallMs: number): Now {
+function rewindTo(now: ClockReading, wallMs: number): ClockReading {
   return { wallMs, sinceStartMs: now.sinceStartMs - (now.wallMs - wallMs) };
 }
 
-function missStep(record: JobRecord, missed: Missed): Change {
+function missStep(record: JobRecord, missed: MissedTimes): Change {
   const wasBusy = record.phase.kind === 'running' || wasBusyAt(record, missed.last);
   return { kind: 'miss', record: withMissed(record, missed, wasBusy ? 'busy' : 'late') };
 }
 
-function scheduledStep(view: JobView, now: Now): Step {
+function scheduledStep(view: JobView, now: ClockReading): Step {
   const { record, rules } = view;
   if (record.phase.kind === 'retrying') return retryStep(view, record.phase, now);
   const next = rules.plan.next(record, now);
@@ -271,7 +271,7 @@ function scheduledStep(view: JobView, now: Now): Step {
   }
 }
 
-function retryStep(view: JobView, phase: Retrying, now: Now): Step {
+function retryStep(view: JobView, phase: RetryingPhase, now: ClockReading): Step {
   const { retryDelayMs, startWithinMs } = view.rules;
   const ms = phase.retryAt - now.wallMs;
   // The clock of the last leader may have been ahead.
@@ -280,7 +280,7 @@ function retryStep(view: JobView, phase: Retrying, now: Now): Step {
   return { kind: 'start', ...nextAttempt(view, phase, now) };
 }
 
-function requestedStep(view: JobView, now: Now): Step {
+function requestedStep(view: JobView, now: ClockReading): Step {
   const { record, rules } = view;
   const kind = 'start on request';
   if (record.phase.kind === 'retrying') return { kind, ...nextAttempt(view, record.phase, now) };
@@ -288,30 +288,30 @@ function requestedStep(view: JobView, now: Now): Step {
   return next.kind === 'wait' ? next : { kind, ...firstAttempt(view, next, now, true) };
 }
 
-interface Started {
+interface StartedAttempt {
   readonly run: Attempt;
   readonly record: JobRecord;
 }
 
-function firstAttempt(view: JobView, due: Due, now: Now, isRequested: boolean): Started {
+function firstAttempt(view: JobView, due: DueRun, now: ClockReading, isRequested: boolean): StartedAttempt {
   const { record, rules } = view;
   const { scheduledAt, progress } = due;
   const start = { scheduledAt, startedAt: now.wallMs, isRequested, host: rules.host };
-  return started({ ...view, record: { ...record, progress } }, nextRunOf(record, start));
+  return startAttempt({ ...view, record: { ...record, progress } }, nextRunOf(record, start));
 }
 
-function nextAttempt(view: JobView, { run }: Retrying, now: Now): Started {
+function nextAttempt(view: JobView, { run }: RetryingPhase, now: ClockReading): StartedAttempt {
   const { host } = view.rules;
-  return started(view, { ...run, attempt: run.attempt + 1, startedAt: now.wallMs, host });
+  return startAttempt(view, { ...run, attempt: run.attempt + 1, startedAt: now.wallMs, host });
 }
 
-function started({ record, rules, token }: JobView, run: Attempt): Started {
-  const phase: Running = { kind: 'running', run, token, hasRetry: hasRetry(run, rules) };
+function startAttempt({ record, rules, token }: JobView, run: Attempt): StartedAttempt {
+  const phase: RunningPhase = { kind: 'running', run, token, hasRetry: hasRetry(run, rules) };
   return { run, record: { ...record, phase } };
 }
 
-function withMissed(record: JobRecord, missed: Missed, reason: MissReason): JobRecord {
+function withMissed(record: JobRecord, missed: MissedTimes, reason: MissReason): JobRecord {
   const { times, last, progress } = missed;
-  const result = unstarted(reason, times[0] ?? last, last, times.length);
+  const result = unstartedRuns(reason, times[0] ?? last, last, times.length);
   return { ...record, progress, unreported: times, results: withResult(record.results, result) };
 }

@@ -1,4 +1,4 @@
-import type { Changed, Due, JobPlan, Missed, MissedRuns, Now, Wait } from './job-plan.ts';
+import type { ScheduleChange, DueRun, JobPlan, MissedTimes, MissedRuns, ClockReading, Wait } from './job-plan.ts';
 import { type JobRecord, type PeriodProgress, wasBusyAt } from './job-record.ts';
 import { missedMax } from './job-results.ts';
 
@@ -18,10 +18,10 @@ export class PeriodPlan implements JobPlan {
     this.#options = options;
   }
 
-  next(record: JobRecord, { wallMs, sinceStartMs }: Now): Wait | Due | Missed | Changed {
+  next(record: JobRecord, { wallMs, sinceStartMs }: ClockReading): Wait | DueRun | MissedTimes | ScheduleChange {
     const { everyMs, missed } = this.#options;
     const { progress, phase } = record;
-    const due: Due = { kind: 'due', scheduledAt: wallMs, progress: this.#from(wallMs) };
+    const due: DueRun = { kind: 'due', scheduledAt: wallMs, progress: this.#from(wallMs) };
     if (phase.kind === 'new') return due;
     if (progress.kind !== 'period' || progress.everyMs !== everyMs) {
       const { startedAt } = progress.kind === 'period' ? progress : phase.run;
@@ -42,13 +42,13 @@ export class PeriodPlan implements JobPlan {
     { progress }: JobRecord,
     untilMs: number,
     why: 'paused' | 'restored',
-  ): Missed | undefined {
+  ): MissedTimes | undefined {
     if (why === 'paused' || progress.kind !== 'period') return undefined;
     const lateMs = untilMs - nextOfPeriod(progress);
     return lateMs < 0 ? undefined : skip(progress, 1 + Math.floor(lateMs / progress.everyMs));
   }
 
-  requested({ progress }: JobRecord, { wallMs }: Now): Due {
+  requested({ progress }: JobRecord, { wallMs }: ClockReading): DueRun {
     return { kind: 'due', scheduledAt: wallMs, progress };
   }
 
@@ -61,7 +61,7 @@ export function nextOfPeriod({ startedAt, skipped, everyMs }: PeriodProgress): n
   return startedAt + (skipped + 1) * everyMs;
 }
 
-function skip(progress: PeriodProgress, count: number): Missed {
+function skip(progress: PeriodProgress, count: number): MissedTimes {
   const timeOf = (at: number): number => nextOfPeriod(progress) + at * progress.everyMs;
   return {
     kind: 'missed',

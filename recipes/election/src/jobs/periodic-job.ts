@@ -274,7 +274,7 @@ export class PeriodicJob {
       this.#memory.restoredAt = client.clock.wall();
     });
     const siblings = activeJobs.get(client) ?? new Set();
-    this.#warnOfTwin(siblings);
+    this.#warnOfDuplicate(siblings);
     activeJobs.set(client, siblings.add(this));
     const running = campaign().finally(stopListening);
     this.#active = { end, context, running };
@@ -287,10 +287,10 @@ export class PeriodicJob {
     }
   }
 
-  #warnOfTwin(siblings: ReadonlySet<PeriodicJob>): void {
-    const isTwin = (job: PeriodicJob): boolean =>
+  #warnOfDuplicate(siblings: ReadonlySet<PeriodicJob>): void {
+    const isDuplicate = (job: PeriodicJob): boolean =>
       job.name === this.name && job.#active?.end.signal.aborted === false;
-    if (![...siblings].some(isTwin)) return;
+    if (![...siblings].some(isDuplicate)) return;
     warn(
       `this client is already running a job named ${JSON.stringify(this.name)}, so the new one will wait behind the ` +
         'old one; call stop() on the old job before a hot reload',

@@ -56,7 +56,7 @@ async function within(cluster: TestCluster, ms: number, stop: AbortSignal): Prom
   });
 }
 
-interface Standing {
+interface Candidacy {
   readonly identity: string;
   readonly priority: number;
   readonly version: Version;
@@ -65,7 +65,7 @@ interface Standing {
 /** Campaigns until `end`, and writes its fencing token while it leads. */
 function start(
   cluster: TestCluster,
-  { identity, priority, version }: Standing,
+  { identity, priority, version }: Candidacy,
   elections: ElectionLog,
 ): Member {
   const lone = cuttableClient(cluster, undefined, version);

@@ -3,14 +3,14 @@
  * meantime.
  */
 import { type Compare, InvalidError } from '@lockstep/client';
-import { type Holder, isHolding, type RegisteredHost } from '../policy/records/phases.ts';
+import { type SlotHolder, holdsSlot, type RegisteredHost } from '../policy/records/phases.ts';
 import type { Step } from '../policy/steps/step.ts';
 import type { AgentContext } from './context.ts';
 import { nextAgentStep } from './next-step.ts';
 
 /** Returns whether the host still holds the same slot, and is at the same step as `own`. */
-export function isAtStepOf(own: Holder, { phase }: RegisteredHost, context: AgentContext): boolean {
-  if (!isHolding(phase) || phase.slot.id !== own.phase.slot.id) return false;
+export function isAtStepOf(own: SlotHolder, { phase }: RegisteredHost, context: AgentContext): boolean {
+  if (!holdsSlot(phase) || phase.slot.id !== own.phase.slot.id) return false;
   return nextAgentStep(phase, context) === nextAgentStep(own.phase, context);
 }
 
@@ -20,7 +20,7 @@ export function isAtStepOf(own: Holder, { phase }: RegisteredHost, context: Agen
  * @returns whether the change was written.
  */
 export async function advance(
-  own: Holder,
+  own: SlotHolder,
   context: AgentContext,
   make: (host: RegisteredHost, at: number) => Step,
   conditions: readonly Compare[] = [],

@@ -1,12 +1,12 @@
 import { type Client, InvalidError, LockstepError, pause } from '@lockstep/client';
 import { invalid, LinkedController } from '@lockstep/client/internal';
 import { FleetKeys } from '../policy/records/keys.ts';
-import { isHolding, type RegisteredHost, slotOf } from '../policy/records/phases.ts';
-import { leftDrained, undrained } from '../policy/steps/health.ts';
-import { refused } from '../policy/steps/refusals.ts';
-import { agentStopped, type HostFacts, registered } from '../policy/steps/registration.ts';
+import { holdsSlot, type RegisteredHost, slotOf } from '../policy/records/phases.ts';
+import { markStillDrained, markUndrained } from '../policy/steps/health.ts';
+import { recordRefusal } from '../policy/steps/refusals.ts';
+import { recordAgentStop, type HostFacts, registerHost } from '../policy/steps/registration.ts';
 import type { Step } from '../policy/steps/step.ts';
-import { HostRefusedError, troubleText } from '../store/errors.ts';
+import { HostRefusedError, retryErrorText } from '../store/errors.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import { FleetStore } from '../store/fleet-store.ts';
 import { type AgentContext, isUnderRepair, policyOf } from './context.ts';
@@ -14,10 +14,10 @@ import { HealthMonitor } from './health-monitor.ts';
 import type { MachineFacts } from './host.ts';
 import { claimIdentity, type Identity } from './identity.ts';
 import { type AgentOptions, type AgentSettings, agentSettings } from './options.ts';
-import { endFulfilledOrder, orderOf } from './order.ts';
-import { Outage } from './outage.ts';
+import { clearFulfilledRequest, manualRebootOf } from './order.ts';
+import { StoreOutage } from './outage.ts';
 import { OwnRecord } from './own-record.ts';
-import { RequestUpdates } from './request-updates.ts';
+import { UpdatePoller } from './request-updates.ts';
 import { RetryPause } from './retry-pause.ts';
 import { runStep } from './steps.ts';
 import { undrainWhenReady } from './undrain.ts';
@@ -39,8 +39,8 @@ export class Agent {
   readonly #clock: FleetClock;
   readonly #healthMonitor = new HealthMonitor();
   readonly #retryPause = new RetryPause();
-  readonly #requestUpdates = new RequestUpdates();
-  readonly #outage: Outage;
+  readonly #updatePoller = new UpdatePoller();
+  readonly #outage: StoreOutage;
   #machine: MachineFacts = {};
   /** Whether the host has reported a change since its sources were last polled. */
   #isPollDue = false;
@@ -54,7 +54,7 @@ export class Agent {
     this.#client = client;
     this.#settings = agentSettings(options);
     this.#clock = new FleetClock(client);
-    this.#outage = new Outage(this.#settings, client.clock);
+    this.#outage = new StoreOutage(this.#settings, client.clock);
     this.#store = new FleetStore(client, new FleetKeys(options.fleet), this.#clock);
   }
 
@@ -88,7 +88,7 @@ export class Agent {
           if (!(error instanceof LockstepError) || isPermanent(error)) throw error;
           const { id, group } = this.#settings;
           const role = `the role created by "lockstep reboot agent-role ${id} --group ${group}"`;
-          this.#report(`${troubleText(error, role)}; retrying`);
+          this.#report(`${retryErrorText(error, role)}; retrying`);
           await this.#outage.act(signal);
           await pause(this.#client.clock, retryMs, signal);
         }
@@ -124,13 +124,13 @@ export class Agent {
       await this.#register(record, { ...this.#facts({ bootId, version }), bootedAt });
       this.#hasRegistered = true;
       if (this.#machine.wasStoppedCleanly === true) await host.recordCleanStop(false);
-      if (this.#machine.isDrained === true) await record.change(leftDrained);
+      if (this.#machine.isDrained === true) await record.change(markStillDrained);
       const own = record.latest ?? (await record.read());
-      await endFulfilledOrder(own, bootedAt, { store: this.#store, until });
+      await clearFulfilledRequest(own, bootedAt, { store: this.#store, until });
       this.#outage.end();
       // With insufficient permissions, the host would reboot and then be unable to release its
       // slot.
-      if (!isHolding(own.phase)) await this.#store.checkRelease(own, { signal: until });
+      if (!holdsSlot(own.phase)) await this.#store.checkRelease(own, { signal: until });
       let isLeaving = false;
       const context: AgentContext = {
         record,
@@ -161,15 +161,15 @@ export class Agent {
     } finally {
       over.abort();
       if (signal.aborted)
-        await this.#noteStop(identity, record.latest).catch((error) => this.#report(String(error)));
+        await this.#recordShutdown(identity, record.latest).catch((error) => this.#report(String(error)));
       await identity.close().finally(() => linked.unlink());
     }
   }
 
-  async #noteStop({ isOurs }: Identity, latest: RegisteredHost | undefined): Promise<void> {
+  async #recordShutdown({ isOurs }: Identity, latest: RegisteredHost | undefined): Promise<void> {
     const { id, decommissionOnStop: isLeaving = false } = this.#settings;
     const stopped = (own: RegisteredHost): Step | undefined =>
-      agentStopped(own, this.#clock.now(), isLeaving);
+      recordAgentStop(own, this.#clock.now(), isLeaving);
     if (!isLeaving && (latest === undefined || stopped(latest) === undefined)) return;
     const { signal } = new AbortController();
     const written = await new OwnRecord(this.#store, { id, isOurs, signal }).change(stopped);
@@ -187,7 +187,7 @@ export class Agent {
     const { trialBoot } = this.#settings.host;
     const context = {
       isPaused: await isUnderRepair(facts.id, access),
-      isRequested: (await orderOf(facts.id, access)) !== undefined,
+      isRequested: (await manualRebootOf(facts.id, access)) !== undefined,
       wasStoppedCleanly: this.#machine.wasStoppedCleanly,
       trialBoot: trialBoot && { failedKernel: await trialBoot.failedKernel() },
     };
@@ -195,7 +195,7 @@ export class Agent {
       await record.put((was) =>
         !withSlot && slotOf(was?.phase) !== undefined
           ? undefined
-          : registered(was, all(was), this.#clock.now(), context),
+          : registerHost(was, all(was), this.#clock.now(), context),
       );
     } catch (error) {
       if (!(error instanceof InvalidError)) throw error;
@@ -203,7 +203,7 @@ export class Agent {
       // the agent retries.
       await this.#store.read(facts.id, { signal: record.signal });
       // If this write fails, the agent retries it at its next start.
-      await record.change((was) => refused(was, all(was), this.#clock.now())).catch(() => {});
+      await record.change((was) => recordRefusal(was, all(was), this.#clock.now())).catch(() => {});
       throw new HostRefusedError(error.message);
     }
   }
@@ -233,12 +233,12 @@ export class Agent {
     const own = await context.record.read();
     const { phase } = own;
     this.#retryPause.follow(phase);
-    if (context.abilities.askedBy !== undefined) await policyOf(own, context).catch(unlessInvalid);
-    await (isHolding(phase) ? runStep({ ...own, phase }, context) : this.#rest(own, context));
+    if (context.abilities.askedBy !== undefined) await policyOf(own, context).catch(ignoreInvalid);
+    await (holdsSlot(phase) ? runStep({ ...own, phase }, context) : this.#runWithoutSlot(own, context));
   }
 
   /** Keeps the request and the health of a host without a slot up to date, until the next poll. */
-  async #rest(own: RegisteredHost, context: AgentContext): Promise<void> {
+  async #runWithoutSlot(own: RegisteredHost, context: AgentContext): Promise<void> {
     if (own.isDrained === true) await this.#undrain(own, context);
     // Changes to the group, zone and hardware are deferred while the host holds a slot, so apply
     // them now.
@@ -285,7 +285,7 @@ export class Agent {
       polledAt + (this.#isPollDue ? Math.min(checkEveryMs, pollMs) : pollMs);
     let own = await record.read();
     let policy = await policyOf(own, context);
-    while (!isHolding(own.phase)) {
+    while (!holdsSlot(own.phase)) {
       const waitMs = await this.#healthMonitor.run(own, policy, context);
       const isChanged = await record.nextChange(
         Math.max(1, Math.min(waitMs, pollAt() - clock.now())),
@@ -293,7 +293,7 @@ export class Agent {
       if (until.aborted || clock.now() >= pollAt()) return;
       own = isChanged ? await record.read() : (record.latest ?? own);
       if (!isChanged) continue;
-      if (!awaitsAnswer(own, identity)) return;
+      if (!isRerunPending(own, identity)) return;
       policy = await policyOf(own, context);
     }
   }
@@ -302,11 +302,11 @@ export class Agent {
     const done = await undrainWhenReady(own, context);
     if (context.until.aborted) return;
     if (!done.isDone) return this.#report(`undraining failed: ${done.why}`);
-    await context.record.change(undrained);
+    await context.record.change(markUndrained);
   }
 
   #updateRequest(own: RegisteredHost, context: AgentContext): Promise<void> {
-    return this.#requestUpdates.run(own, context, {
+    return this.#updatePoller.run(own, context, {
       report: (sentence) => this.#report(sentence),
       beforeRequest: async (isNeeded) => {
         if (isNeeded) await this.#findMember(context.until);
@@ -335,17 +335,17 @@ function hardwareOf(
   const recorded = was?.hardware;
   const grant = slotOf(was?.phase);
   if (hardware === undefined || recorded === undefined) return hardware ?? recorded;
-  const hasItsDisk =
+  const hasSameDisk =
     grant !== undefined && lastReboot?.grant === grant.id && lastReboot.bootId === grant.bootId;
-  return hasItsDisk || hardwareAliases.includes(recorded) ? recorded : hardware;
+  return hasSameDisk || hardwareAliases.includes(recorded) ? recorded : hardware;
 }
 
-function awaitsAnswer({ phase, health }: RegisteredHost, { session }: Identity): boolean {
-  return !isHolding(phase) && health.kind === 'asked' && health.session === session.leaseId;
+function isRerunPending({ phase, health }: RegisteredHost, { session }: Identity): boolean {
+  return !holdsSlot(phase) && health.kind === 'asked' && health.session === session.leaseId;
 }
 
 /** An invalid policy must not keep a host from being undrained. */
-function unlessInvalid(error: unknown): void {
+function ignoreInvalid(error: unknown): void {
   if (!(error instanceof InvalidError)) throw error;
 }
 

@@ -1,11 +1,11 @@
 /** Provides the single signal that tells a drain that its reboot has been canceled. */
 import { pause } from '@lockstep/client';
 import { LinkedController } from '@lockstep/client/internal';
-import type { Holder } from '../policy/records/phases.ts';
+import type { SlotHolder } from '../policy/records/phases.ts';
 import { HostRefusedError } from '../store/errors.ts';
 import { isAtStepOf } from './advance.ts';
 import type { AgentContext } from './context.ts';
-import { whyNotOrdered } from './order.ts';
+import { whyRequestCanceled } from './order.ts';
 
 export const notPermitted = 'the reboot was no longer allowed';
 
@@ -15,10 +15,10 @@ export class Cancellation {
   /** Why the reboot was canceled during the drain. */
   why: string | undefined;
   readonly #controller: LinkedController;
-  readonly #own: Holder;
+  readonly #own: SlotHolder;
   readonly #context: AgentContext;
 
-  constructor(own: Holder, context: AgentContext) {
+  constructor(own: SlotHolder, context: AgentContext) {
     this.#own = own;
     this.#context = context;
     this.#controller = new LinkedController(context.until);
@@ -32,7 +32,7 @@ export class Cancellation {
     const follow = async (): Promise<void> => {
       while (!isOver && !until.aborted && !this.signal.aborted) {
         if (!(await record.nextChange(settings.pollMs)) || isOver) continue;
-        const why = await this.#whyCalledOff();
+        const why = await this.#whyCanceled();
         if (why !== undefined) this.abort(why);
       }
     };
@@ -56,13 +56,13 @@ export class Cancellation {
     this.#controller.unlink();
   }
 
-  async #whyCalledOff(): Promise<string | undefined> {
+  async #whyCanceled(): Promise<string | undefined> {
     const [own, context] = [this.#own, this.#context];
     try {
       const now = await context.record.read();
       if (!isAtStepOf(own, now, context)) return 'the slot was released';
       if (now.phase.kind === 'calledOff') return `${notPermitted}: ${now.phase.verdict.whyNot}`;
-      return await whyNotOrdered(own, context);
+      return await whyRequestCanceled(own, context);
     } catch (error) {
       if (error instanceof HostRefusedError) return error.message;
       // The drain continues while the store is unreachable.

@@ -1,6 +1,6 @@
 import {
-  type Holder,
-  type Red,
+  type SlotHolder,
+  type HealthFailure,
   type RegisteredHost,
   requestOf,
   slotOf,
@@ -53,7 +53,7 @@ export async function policyOf(
 }
 
 /** Returns each group's stats page URLs, or none if this host doesn't read stats pages. */
-export async function pagesOfGroups({
+export async function readStatsPages({
   abilities,
   store,
   until,
@@ -63,7 +63,7 @@ export async function pagesOfGroups({
   return Array.from(policies.values(), ({ balancers = [] }) => balancers);
 }
 
-export interface Examination {
+export interface HealthCheckOptions {
   /** The checks of the group. */
   readonly checks: readonly string[];
   /** The services that must run. */
@@ -76,10 +76,10 @@ export interface Examination {
  * Runs the health checks, then verifies that the host is in rotation. Returns undefined if all is
  * well.
  */
-export async function examine(
-  { checks, services = [], isDecisive }: Examination,
+export async function checkHealth(
+  { checks, services = [], isDecisive }: HealthCheckOptions,
   { settings: { host }, until }: AgentContext,
-): Promise<(Red & Pick<Rotation, 'isHeld'>) | undefined> {
+): Promise<(HealthFailure & Pick<Rotation, 'isHeld'>) | undefined> {
   const ofChecks = await host.check(checks, until);
   const checked = ofChecks.isGreen ? await host.checkServices(services, until) : ofChecks;
   if (!checked.isGreen) return { cause: 'check', why: checked.why };
@@ -89,7 +89,7 @@ export async function examine(
   return { cause: isReturning === true ? 'returning' : 'balancer', why, isHeld };
 }
 
-export function factsOf({ id, group, phase }: RegisteredHost): HookFacts {
+export function hookFactsOf({ id, group, phase }: RegisteredHost): HookFacts {
   const { reason = '', packages } = requestOf(phase) ?? {};
   return { id, group, grant: slotOf(phase)?.id ?? '', reason, ...(packages && { packages }) };
 }
@@ -117,7 +117,7 @@ export async function isUnderRepair(id: string, { store, until }: StoreAccess): 
  * Returns the input for `markVerifying`. The canary period is the longest of all groups that use
  * this one as their canary.
  */
-export async function newBootOf(own: Holder, context: AgentContext): Promise<Omit<NewBoot, 'at'>> {
+export async function newBootOf(own: SlotHolder, context: AgentContext): Promise<Omit<NewBoot, 'at'>> {
   const { store, until, bootId, version } = context;
   const times = [...(await store.readPolicies({ signal: until })).values()]
     .filter(({ canary }) => canary === own.group)

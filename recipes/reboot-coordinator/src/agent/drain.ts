@@ -3,27 +3,27 @@
 import { compare } from '@lockstep/client';
 import { LinkedController } from '@lockstep/client/internal';
 import { durationText } from '../policy/duration-text.ts';
-import { type Holder, type RegisteredHost, slotOf } from '../policy/records/phases.ts';
+import { type SlotHolder, type RegisteredHost, slotOf } from '../policy/records/phases.ts';
 import type { Order, Verdict } from '../policy/records/records.ts';
-import { orderedReason } from '../policy/records/stored-host.ts';
-import { unused } from '../policy/steps/deadlines.ts';
-import { drained, draining, installing, rebooting, withWait } from '../policy/steps/slots.ts';
+import { manualReason } from '../policy/records/stored-host.ts';
+import { expireUnusedSlot } from '../policy/steps/deadlines.ts';
+import { markDrained, markDraining, markInstalling, markRebooting, withWait } from '../policy/steps/slots.ts';
 import { memberFaultOf } from '../store/member-health.ts';
 import { advance, isAtStepOf } from './advance.ts';
 import { Cancellation, notPermitted } from './cancellation.ts';
-import { type AgentContext, checksOf, factsOf, policyOf } from './context.ts';
-import { type GivingUp, giveUp, yieldSlot } from './give-up.ts';
+import { type AgentContext, checksOf, hookFactsOf, policyOf } from './context.ts';
+import { type GiveUpReason, giveUp, yieldSlot } from './give-up.ts';
 import type { HookResult, OnWait } from './host.ts';
 import { pendingUpdates } from './installation.ts';
-import { orderOf, whyNotOrdered } from './order.ts';
-import { noteDoubt, obstacleFor } from './request-updates.ts';
+import { manualRebootOf, whyRequestCanceled } from './order.ts';
+import { recordPatchIssue, obstacleFor } from './request-updates.ts';
 import { checkBeforeDrain, checkLastServer, watchLastServer } from './spares.ts';
-import { holdBackStopped, versionPermitted, wouldBootStopped } from './stopped.ts';
+import { syncBlockedUpdates, ifVersionAllowed, wouldBootBlocked } from './stopped.ts';
 
 /**
  * Long enough to elect a coordinator, check its conditions and have other hosts rerun their checks.
  */
-const verdictMsMax = 2 * 60_000;
+const recheckMsMax = 2 * 60_000;
 
 type Objection = Pick<Verdict, 'whyNot' | 'suspects'>;
 
@@ -31,18 +31,18 @@ type Objection = Pick<Verdict, 'whyNot' | 'suspects'>;
  * Records the running services and the backends that use the host, then enters the `draining`
  * phase.
  */
-export async function begin(own: Holder, context: AgentContext): Promise<void> {
+export async function begin(own: SlotHolder, context: AgentContext): Promise<void> {
   const { record, store, settings, until } = context;
   const { id: grant, startBy } = own.phase.slot;
   // The coordinator also expires unused slots, unless its clock is wrong.
   if (store.clock.now() > startBy) {
-    await advance(own, context, unused);
+    await advance(own, context, expireUnusedSlot);
     return;
   }
   // An installation may have begun since the last poll. Most of them end before the slot expires.
   const obstacle = await obstacleFor(own, context);
   if (until.aborted) return;
-  if (obstacle !== undefined || own.unknownNeed !== undefined) await noteDoubt(obstacle, context);
+  if (obstacle !== undefined || own.unknownNeed !== undefined) await recordPatchIssue(obstacle, context);
   if (obstacle !== undefined) {
     await record.nextChange(settings.checkEveryMs);
     return;
@@ -58,13 +58,13 @@ export async function begin(own: Holder, context: AgentContext): Promise<void> {
   }
   settings.onEvent(`slot ${grant} granted; draining`);
   // The slot may have been granted before the agent's poll saw the operator's request.
-  const given = await orderOf(own.id, context);
-  const isHeldUp = given && (await wouldBootStopped(await holdBackStopped(context), context));
-  const order = isHeldUp ? undefined : given;
+  const given = await manualRebootOf(own.id, context);
+  const isBlocked = given && (await wouldBootBlocked(await syncBlockedUpdates(context), context));
+  const order = isBlocked ? undefined : given;
   // A service that the previous update broke must be running again after this one.
   const names = [...new Set([...services.names, ...(own.services ?? [])])];
   await advance(own, context, (host, at) =>
-    draining(order === undefined ? host : withoutPackages(host, order), grant, at, names, report),
+    markDraining(order === undefined ? host : withoutPackages(host, order), grant, at, names, report),
   );
 }
 
@@ -76,48 +76,48 @@ function withoutPackages(host: RegisteredHost, order: Order): RegisteredHost {
     ...phase.request,
     packages: undefined,
     origin: 'order',
-    reason: orderedReason(order),
+    reason: manualReason(order),
   } as const;
   return { ...host, phase: { ...phase, request } };
 }
 
 /** Drains the host and requests the recheck. A restarted agent repeats the drain. */
-export async function drain(own: Holder, context: AgentContext): Promise<void> {
+export async function drain(own: SlotHolder, context: AgentContext): Promise<void> {
   const { until, record } = context;
   const cancellation = new Cancellation(own, context);
-  const givingUp = await drainAndDecide(own, cancellation, context);
+  const giveUpReason = await drainAndRecheck(own, cancellation, context);
   if (until.aborted) return;
-  if (givingUp === undefined) cancellation.disarm();
+  if (giveUpReason === undefined) cancellation.disarm();
   else cancellation.abort();
-  if (givingUp === undefined && (await takePermission(own, context))) return;
+  if (giveUpReason === undefined && (await startIfAllowed(own, context))) return;
   if (!isAtStepOf(own, await record.read(), context)) return;
-  const stopped =
+  const causes =
     'it was paused or blocked, its request was canceled, the window closed, or the approval expired';
-  const reason = `after draining, ${notPermitted}: ${stopped}`;
-  await giveUp(own, givingUp ?? { cause: 'objection', reason }, context);
+  const reason = `after draining, ${notPermitted}: ${causes}`;
+  await giveUp(own, giveUpReason ?? { cause: 'objection', reason }, context);
 }
 
 /** Returns why the host gives up its slot; undefined if it is drained and may reboot. */
-async function drainAndDecide(
-  own: Holder,
+async function drainAndRecheck(
+  own: SlotHolder,
   cancellation: Cancellation,
   context: AgentContext,
-): Promise<GivingUp | undefined> {
+): Promise<GiveUpReason | undefined> {
   const { until } = context;
-  const before = (await ownObjection(own, context)) ?? (await whyNeededBeforeDrain(own, context));
+  const before = (await localObjection(own, context)) ?? (await whyNeededBeforeDrain(own, context));
   if (before !== undefined) return { cause: 'objection', reason: before };
-  const result = await cancellation.during(drainBesideSpares(own, cancellation, context));
+  const result = await cancellation.during(drainWatchingBackends(own, cancellation, context));
   if (until.aborted) return undefined;
   if (cancellation.why !== undefined) return { cause: 'objection', reason: cancellation.why };
   if (!result.isDone) return { cause: 'fault', reason: `draining failed: ${result.why}` };
-  const { whyNot: reason, suspects } = await decideAgain(own, context);
+  const { whyNot: reason, suspects } = await recheck(own, context);
   if (reason !== undefined) return { cause: 'objection', reason, suspects };
   const { fault, shortage = fault } = await checkLastServer(own, context, until);
   return shortage === undefined ? undefined : { cause: 'objection', reason: shortage };
 }
 
 async function whyNeededBeforeDrain(
-  own: Holder,
+  own: SlotHolder,
   context: AgentContext,
 ): Promise<string | undefined> {
   const { slot, request } = own.phase;
@@ -130,19 +130,19 @@ async function whyNeededBeforeDrain(
 }
 
 /** Drains the host, and cancels the drain if the last other server of a backend fails. */
-async function drainBesideSpares(
-  own: Holder,
+async function drainWatchingBackends(
+  own: SlotHolder,
   cancellation: Cancellation,
   context: AgentContext,
 ): Promise<HookResult> {
-  const onWait = showWait(own, context);
+  const onWait = waitReporter(own, context);
   const ended = new LinkedController(cancellation.signal);
   const watching = watchLastServer(own, context, ended.signal).then((empty) => {
     if (empty !== undefined) cancellation.abort(empty);
   });
   try {
     return await context.settings.host.drain(
-      factsOf(own),
+      hookFactsOf(own),
       context.until,
       onWait,
       cancellation.signal,
@@ -157,13 +157,13 @@ async function drainBesideSpares(
  * Returns the callback that records what the drain is waiting for. The coordinator may cancel a
  * waiting drain.
  */
-function showWait(own: Holder, context: AgentContext): OnWait {
+function waitReporter(own: SlotHolder, context: AgentContext): OnWait {
   const { store, settings } = context;
   const show: OnWait = async (wait) => {
     const shown = wait && {
       what: wait.what,
       until: store.clock.now() + wait.ms,
-      isRed: await hasRedCheck(own, context),
+      isRed: await hasFailingCheck(own, context),
     };
     await advance(own, context, (host) => withWait(host, own.phase.slot.id, shown));
   };
@@ -175,7 +175,7 @@ function showWait(own: Holder, context: AgentContext): OnWait {
   };
 }
 
-async function hasRedCheck(own: Holder, context: AgentContext): Promise<boolean> {
+async function hasFailingCheck(own: SlotHolder, context: AgentContext): Promise<boolean> {
   const { settings, until } = context;
   const policy = await policyOf(own, context);
   return !(await settings.host.check(checksOf(policy, own.id), until)).isGreen;
@@ -185,59 +185,59 @@ async function hasRedCheck(own: Holder, context: AgentContext): Promise<boolean>
  * Records that the host is about to install or reboot. Returns false if a pause, a halted rollout
  * or a blocked version has ruled that out since the recheck. Rejects if the store is unreachable.
  */
-async function takePermission(own: Holder, context: AgentContext): Promise<boolean> {
+async function startIfAllowed(own: SlotHolder, context: AgentContext): Promise<boolean> {
   const { keys } = context.store;
   const { request, slot } = own.phase;
-  const stops = keys.stops(own.group, own.id).map((key) => compare.missing(key));
-  if (request.target !== undefined) stops.push(await versionPermitted(request.target, context));
+  const notPaused = keys.stops(own.group, own.id).map((key) => compare.missing(key));
+  if (request.target !== undefined) notPaused.push(await ifVersionAllowed(request.target, context));
   const order = request.origin === 'order' ? [compare.exists(keys.now(own.id))] : [];
-  const next = request.packages === undefined ? rebooting : installing;
-  return advance(own, context, (host, at) => next(host, slot.id, at), [...stops, ...order]);
+  const next = request.packages === undefined ? markRebooting : markInstalling;
+  return advance(own, context, (host, at) => next(host, slot.id, at), [...notPaused, ...order]);
 }
 
 /** Checks that the reboot is still allowed, because the drain may have taken a long time. */
-async function decideAgain(own: Holder, context: AgentContext): Promise<Objection> {
+async function recheck(own: SlotHolder, context: AgentContext): Promise<Objection> {
   const { store, until, record } = context;
-  let whyNot = await ownObjection(own, context);
+  let whyNot = await localObjection(own, context);
   if (own.member !== undefined)
     whyNot ??= await memberFaultOf(store.client, { signal: until }, own.member);
   if (whyNot !== undefined) return { whyNot };
   // The coordinator may have been upgraded since the grant.
   const held = slotOf((await record.read()).phase);
   if (held?.needsVerdict !== true && own.phase.slot.needsVerdict !== true) return {};
-  const verdict = await askForVerdict(own, context);
+  const verdict = await requestRecheck(own, context);
   if (verdict.whyNot === undefined) return {};
   return { ...verdict, whyNot: `after draining, ${notPermitted}: ${verdict.whyNot}` };
 }
 
-async function askForVerdict(own: Holder, context: AgentContext): Promise<Objection> {
+async function requestRecheck(own: SlotHolder, context: AgentContext): Promise<Objection> {
   const { settings, until, store, record } = context;
   const { clock } = store.client;
   const grant = own.phase.slot.id;
-  const isRed = await hasRedCheck(own, context);
-  await holdBackStopped(context);
+  const isRed = await hasFailingCheck(own, context);
+  await syncBlockedUpdates(context);
   const installs = own.phase.request.packages !== undefined;
   const { packages } = installs ? await pendingUpdates(context, true) : {};
   if (packages?.length === 0) return { whyNot: 'there are no longer any pending updates' };
   const next = installs ? { packages } : await settings.host.nextVersion(until);
   const end = { at: store.clock.now(), isRed, ...next };
-  await advance(own, context, (host) => drained(host, grant, end));
-  const timeoutAt = clock.now() + verdictMsMax;
+  await advance(own, context, (host) => markDrained(host, grant, end));
+  const timeoutAt = clock.now() + recheckMsMax;
   while (clock.now() < timeoutAt && !until.aborted) {
     const { phase } = await record.read();
     if (slotOf(phase)?.id !== grant) return { whyNot: 'the slot was released' };
     if (phase.kind === 'judged') return phase.verdict;
     await record.nextChange(Math.min(settings.checkEveryMs, timeoutAt - clock.now()));
   }
-  return { whyNot: `no coordinator made a decision within ${durationText(verdictMsMax)}` };
+  return { whyNot: `no coordinator made a decision within ${durationText(recheckMsMax)}` };
 }
 
 /** Returns any reason not to reboot that the agent can find without the coordinator. */
-async function ownObjection(own: Holder, context: AgentContext): Promise<string | undefined> {
+async function localObjection(own: SlotHolder, context: AgentContext): Promise<string | undefined> {
   return (
-    (await whyNotOrdered(own, context)) ??
+    (await whyRequestCanceled(own, context)) ??
     (await obstacleFor(own, context))?.why ??
-    becameLast(own, context)
+    whyMustGoLast(own, context)
   );
 }
 
@@ -245,11 +245,11 @@ async function ownObjection(own: Holder, context: AgentContext): Promise<string 
  * Returns a reason to wait if, since getting its slot, the host has become the one that must reboot
  * last. Manual reboots are exempt.
  */
-async function becameLast(
-  { id, phase }: Holder,
+async function whyMustGoLast(
+  { id, phase }: SlotHolder,
   context: AgentContext,
 ): Promise<string | undefined> {
   const { settings, until } = context;
   if (phase.request.isLast === true || !(await settings.host.isLast(until))) return undefined;
-  return (await orderOf(id, context)) === undefined ? 'it now has to reboot last' : undefined;
+  return (await manualRebootOf(id, context)) === undefined ? 'it now has to reboot last' : undefined;
 }

@@ -3,8 +3,8 @@
  * holds its slot, so it needs no approval.
  */
 import { type Clock, pause } from '@lockstep/client';
-import type { Holder } from '../policy/records/phases.ts';
-import { type AgentContext, factsOf, isUnderRepair } from './context.ts';
+import type { SlotHolder } from '../policy/records/phases.ts';
+import { type AgentContext, hookFactsOf, isUnderRepair } from './context.ts';
 import type { HookFacts } from './host.ts';
 import type { AgentSettings } from './options.ts';
 
@@ -23,8 +23,8 @@ export async function mayFallBack(context: AgentContext): Promise<boolean> {
 }
 
 /** The step for the `fallingBack` phase. */
-export function leaveTrial(own: Holder, context: AgentContext): Promise<void> {
-  return fallBack(factsOf(own), context.settings, {
+export function fallBackStep(own: SlotHolder, context: AgentContext): Promise<void> {
+  return fallBack(hookFactsOf(own), context.settings, {
     clock: context.store.client.clock,
     signal: context.stopped,
     // The new kernel may be the reason why the store does not answer.

@@ -2,17 +2,17 @@
 
 import { pause } from '@lockstep/client';
 import { durationText } from '../policy/duration-text.ts';
-import type { Holder } from '../policy/records/phases.ts';
+import type { SlotHolder } from '../policy/records/phases.ts';
 import type { BackendReport, Order, Verdict } from '../policy/records/records.ts';
 import { policyDefaults } from '../policy/records/settings.ts';
-import { asked } from '../policy/steps/health.ts';
-import { failed, givenBack, verifying, yielded } from '../policy/steps/slots.ts';
+import { requestRerun } from '../policy/steps/health.ts';
+import { markFailed, returnSlot, markVerifying, returnUnusedSlot } from '../policy/steps/slots.ts';
 import { advance } from './advance.ts';
 import { type AgentContext, newBootOf } from './context.ts';
-import { orderOf } from './order.ts';
+import { manualRebootOf } from './order.ts';
 import { undrainWhenReady } from './undrain.ts';
 
-export interface GivingUp {
+export interface GiveUpReason {
   /**
    * | cause | meaning | checks after the undrain | then the host |
    * | --- | --- | --- | --- |
@@ -26,7 +26,7 @@ export interface GivingUp {
 }
 
 /** Undrains the host, and returns its slot. A host that is not back in service keeps the slot. */
-export async function giveUp(own: Holder, what: GivingUp, context: AgentContext): Promise<void> {
+export async function giveUp(own: SlotHolder, what: GiveUpReason, context: AgentContext): Promise<void> {
   const { cause, reason, suspects } = what;
   const { settings, until, identity, retryPause } = context;
   const { slot, request } = own.phase;
@@ -35,21 +35,21 @@ export async function giveUp(own: Holder, what: GivingUp, context: AgentContext)
     // The new packages still need verifying. The host will request another slot for the reboot.
     settings.onEvent(`reboot postponed: ${reason}`);
     const boot = await newBootOf(own, context);
-    await advance(own, context, (host, at) => ({ ...verifying(host, { ...boot, at }), reason }));
+    await advance(own, context, (host, at) => ({ ...markVerifying(host, { ...boot, at }), reason }));
     return;
   }
   settings.onEvent(cause === 'overdue' ? reason : `returning the slot: ${reason}`);
-  const fault = await faultAfterUndrain(own, cause, context);
+  const fault = await undrainAndCheck(own, cause, context);
   if (until.aborted) return;
-  const order = await orderOf(own.id, context);
+  const order = await manualRebootOf(own.id, context);
   // An objection already keeps the host waiting, so only a recurring one needs a retry pause.
-  const isFree = cause === 'objection' && (request.gaveBack === undefined || fault !== undefined);
-  const pauseMs = isFree ? 0 : retryPause.next(order?.at);
+  const skipsPause = cause === 'objection' && (request.gaveBack === undefined || fault !== undefined);
+  const pauseMs = skipsPause ? 0 : retryPause.next(order?.at);
   if (fault !== undefined || cause === 'overdue') {
     const why = cause === 'overdue' ? reason : `${reason}; then ${fault}`;
     const isInService = fault === undefined;
     await advance(own, context, (host, at) =>
-      failed(host, { grant, at, reason: why, blames: 'nothing', isInService }),
+      markFailed(host, { grant, at, reason: why, blames: 'nothing', isInService }),
     );
     return;
   }
@@ -57,14 +57,14 @@ export async function giveUp(own: Holder, what: GivingUp, context: AgentContext)
   const at = nowAfter(order, context);
   const back = { grant, at, reason, notBefore: at + pauseMs, isAsking: true, suspects };
   await advance(own, context, (host) => {
-    const step = givenBack(host, back);
-    return cause === 'fault' ? step : { ...step, ...asked(step.host, identity.session.leaseId) };
+    const step = returnSlot(host, back);
+    return cause === 'fault' ? step : { ...step, ...requestRerun(step.host, identity.session.leaseId) };
   });
 }
 
 /** Returns the slot of a host that has not started to drain, because a backend needs it. */
 export async function yieldSlot(
-  own: Holder,
+  own: SlotHolder,
   reason: string,
   backends: BackendReport | undefined,
   context: AgentContext,
@@ -74,13 +74,13 @@ export async function yieldSlot(
   context.settings.onEvent(`returning the slot: ${reason}`);
   // A coordinator that has ignored the report would grant the slot again immediately.
   const wasIgnored = slot.backends === undefined && request.backends?.session === backends?.session;
-  const order = await orderOf(own.id, context);
+  const order = await manualRebootOf(own.id, context);
   const pauseMs = wasIgnored ? context.retryPause.next(order?.at) : 0;
   const at = nowAfter(order, context);
   await advance(own, context, (host) =>
     pauseMs === 0
-      ? yielded(host, { grant, at, reason }, backends)
-      : givenBack(host, { grant, at, reason, notBefore: at + pauseMs, isAsking: true }),
+      ? returnUnusedSlot(host, { grant, at, reason }, backends)
+      : returnSlot(host, { grant, at, reason, notBefore: at + pauseMs, isAsking: true }),
   );
 }
 
@@ -93,9 +93,9 @@ function nowAfter(order: Order | undefined, { store }: AgentContext): number {
 }
 
 /** Undrains the host. Returns why it is not back in service. */
-async function faultAfterUndrain(
-  own: Holder,
-  cause: GivingUp['cause'],
+async function undrainAndCheck(
+  own: SlotHolder,
+  cause: GiveUpReason['cause'],
   context: AgentContext,
 ): Promise<string | undefined> {
   const { settings, until, store } = context;

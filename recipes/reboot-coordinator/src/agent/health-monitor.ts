@@ -1,28 +1,28 @@
-import { isAsked } from '../policy/fleet-host.ts';
-import { isHolding, type Red, type RegisteredHost, redOf } from '../policy/records/phases.ts';
+import { isRerunRequested } from '../policy/fleet-host.ts';
+import { holdsSlot, type HealthFailure, type RegisteredHost, healthFailureOf } from '../policy/records/phases.ts';
 import { type GroupPolicy, policyDefaults } from '../policy/records/settings.ts';
-import { canaryChecked } from '../policy/steps/canary-period.ts';
-import { fit } from '../policy/steps/health.ts';
+import { applyCanaryCheck } from '../policy/steps/canary-period.ts';
+import { recordHealth } from '../policy/steps/health.ts';
 import {
   type AgentContext,
   checksOf,
-  type Examination,
-  examine,
+  type HealthCheckOptions,
+  checkHealth,
   isUnderRepair,
   keepKernel,
 } from './context.ts';
 
 /** A single failed check may just be a service restarting. */
-const redMin = 2;
+const failedChecksMin = 2;
 /** The interval between runs while the host's health is stable. */
-const steadyMs = 10_000;
+const steadyIntervalMs = 10_000;
 /**
  * Checks don't run without a session. A gap shorter than this, such as a store restart, doesn't
  * reset the host's healthy time.
  */
 const gapMsMax = 5 * 60_000;
 /** A drained host counts as down even if its checks pass. */
-const stillDrained: Red = {
+const stillDrained: HealthFailure = {
   cause: 'check',
   why: 'the host is still drained because undraining keeps failing',
 };
@@ -33,19 +33,19 @@ const stillDrained: Red = {
  * group's limit so that no additional host reboots.
  */
 export class HealthMonitor {
-  #red = 0;
+  #failedChecks = 0;
   /** Whether the last run found a failure that maintenance does not explain. */
   #isFailing = false;
-  #greenSince: number | undefined;
+  #healthySince: number | undefined;
   /**
    * When the checks last passed while the host counted as up, in this session or an earlier one.
    */
-  #provenAt = Number.NEGATIVE_INFINITY;
+  #lastHealthyAt = Number.NEGATIVE_INFINITY;
 
   /** Restarts the soak period. */
   newSession(): void {
-    this.#red = 0;
-    this.#greenSince = undefined;
+    this.#failedChecks = 0;
+    this.#healthySince = undefined;
   }
 
   /** @returns the time until the next run, in milliseconds. */
@@ -56,33 +56,33 @@ export class HealthMonitor {
   ): Promise<number> {
     const { settings, until, store, identity } = context;
     const { checkEveryMs, onEvent } = settings;
-    if (isHolding(own.phase)) return steadyMs;
+    if (holdsSlot(own.phase)) return steadyIntervalMs;
     const { health, trying, services } = own;
     const session = identity.session.leaseId;
-    const [checks, isDecisive] = [checksOf(policy, own.id), isAsked(health, session)];
+    const [checks, isDecisive] = [checksOf(policy, own.id), isRerunRequested(health, session)];
     const found = own.isDrained
       ? stillDrained
-      : await this.#examine(own, { checks, services, isDecisive }, context);
-    if (until.aborted) return steadyMs;
+      : await this.#checkHealth(own, { checks, services, isDecisive }, context);
+    if (until.aborted) return steadyIntervalMs;
     if ((trying ?? services) !== undefined)
       await followCanaryPeriod(own, own.isDrained ? undefined : found, context);
     const now = store.client.clock.now();
-    this.#red = found === undefined ? 0 : this.#red + 1;
-    this.#greenSince = found === undefined ? (this.#greenSince ?? now) : undefined;
+    this.#failedChecks = found === undefined ? 0 : this.#failedChecks + 1;
+    this.#healthySince = found === undefined ? (this.#healthySince ?? now) : undefined;
     if (found !== undefined) {
       if (health.kind === 'red')
-        return isDecisive || isNews(found, health) ? write(found, context) : steadyMs;
-      if (this.#red < redMin && !('isHeld' in found && found.isHeld)) return checkEveryMs;
+        return isDecisive || hasChanged(found, health) ? writeHealth(found, context) : steadyIntervalMs;
+      if (this.#failedChecks < failedChecksMin && !('isHeld' in found && found.isHeld)) return checkEveryMs;
       const what =
         found.cause === 'check' ? 'a check is failing' : 'load balancer traffic is not confirmed';
       onEvent(`${what}, so the host counts as down: ${found.why}`);
-      return write(found, context);
+      return writeHealth(found, context);
     }
     if ('session' in health && health.session === session) {
-      this.#provenAt = now;
-      return health.kind === 'asked' ? write(undefined, context) : steadyMs;
+      this.#lastHealthyAt = now;
+      return health.kind === 'asked' ? writeHealth(undefined, context) : steadyIntervalMs;
     }
-    const leftMs = (this.#greenSince ?? now) + (policy?.soakMs ?? policyDefaults.soakMs) - now;
+    const leftMs = (this.#healthySince ?? now) + (policy?.soakMs ?? policyDefaults.soakMs) - now;
     if (leftMs > 0) return Math.min(checkEveryMs, leftMs);
     await keepKernel(context);
     const hasChecks = context.abilities.hasChecks || checks.length > 0;
@@ -91,20 +91,20 @@ export class HealthMonitor {
         ? 'checks are passing; the host is up'
         : 'the host has no checks, so it counts as up whenever its agent is running; add one with --check',
     );
-    return write(undefined, context, (this.#greenSince ?? now) <= this.#provenAt + gapMsMax);
+    return writeHealth(undefined, context, (this.#healthySince ?? now) <= this.#lastHealthyAt + gapMsMax);
   }
 
   /**
    * Tolerates a service restart while an operator has the host out of rotation, unless the service
    * was already failing.
    */
-  async #examine(
+  async #checkHealth(
     { health }: RegisteredHost,
-    examination: Examination,
+    options: HealthCheckOptions,
     context: AgentContext,
-  ): ReturnType<typeof examine> {
-    let found = await examine(examination, context);
-    if (found?.cause === 'check' && !this.#isFailing && redOf(health)?.cause !== 'check') {
+  ): ReturnType<typeof checkHealth> {
+    let found = await checkHealth(options, context);
+    if (found?.cause === 'check' && !this.#isFailing && healthFailureOf(health)?.cause !== 'check') {
       const rotation = await context.settings.host.inRotation(context.until, true);
       if (!rotation.isGreen && rotation.isHeld)
         found = { cause: 'balancer', why: rotation.why, isHeld: true };
@@ -118,7 +118,7 @@ export class HealthMonitor {
  * Ignores a check's message, which may differ on every run. A load balancer's message matters
  * because it says what to do next.
  */
-function isNews(found: Red, shown: Red): boolean {
+function hasChanged(found: HealthFailure, shown: HealthFailure): boolean {
   if (found.cause !== shown.cause) return true;
   return found.cause !== 'check' && !found.why.startsWith(shown.why);
 }
@@ -126,7 +126,7 @@ function isNews(found: Red, shown: Red): boolean {
 /** Neither being out of rotation nor failing while under repair counts against the update. */
 async function followCanaryPeriod(
   own: RegisteredHost,
-  found: Red | undefined,
+  found: HealthFailure | undefined,
   context: AgentContext,
 ): Promise<void> {
   const { record, store, settings, identity } = context;
@@ -134,17 +134,17 @@ async function followCanaryPeriod(
   const fault = isAtFault ? found.why : undefined;
   const { verifyWithinMs } = settings;
   const check = { at: store.clock.now(), session: identity.session.leaseId, fault, verifyWithinMs };
-  if (canaryChecked(own, check) === undefined) return;
-  await record.change((now) => (isHolding(now.phase) ? undefined : canaryChecked(now, check)));
+  if (applyCanaryCheck(own, check) === undefined) return;
+  await record.change((now) => (holdsSlot(now.phase) ? undefined : applyCanaryCheck(now, check)));
 }
 
-async function write(
-  found: Red | undefined,
+async function writeHealth(
+  found: HealthFailure | undefined,
   context: AgentContext,
   wasGreen = false,
 ): Promise<number> {
   const { record, identity, store } = context;
   const when = { session: identity.session.leaseId, at: store.clock.now(), wasGreen };
-  await record.change((now) => (isHolding(now.phase) ? undefined : fit(now, found, when)));
-  return steadyMs;
+  await record.change((now) => (holdsSlot(now.phase) ? undefined : recordHealth(now, found, when)));
+  return steadyIntervalMs;
 }

@@ -1,4 +1,4 @@
-import { type AliveRecord, givenReason, type ObstacleCause } from '../policy/records/records.ts';
+import { type AliveRecord, reasonOrDefault, type ObstacleCause } from '../policy/records/records.ts';
 import { HostRefusedError } from '../store/errors.ts';
 
 /** Whether a host needs a reboot. `unknown` never triggers one. */
@@ -123,7 +123,7 @@ export type InstallResult =
 /**
  * The versions and packages that are blocked by failures or paused by an operator across the fleet.
  */
-export interface Stopped {
+export interface BlockedUpdates {
   readonly versions: readonly string[];
   /** Each as `name=version`. */
   readonly packages: readonly string[];
@@ -219,7 +219,7 @@ export interface Host {
    * Called before the agent checks for a pending reboot, updates or the next version, and before it
    * installs or reboots. The host should skip these updates if it can; otherwise it has to wait.
    */
-  holdBack?(stopped: Stopped): void;
+  holdBack?(stopped: BlockedUpdates): void;
   needsReboot(signal: AbortSignal): Promise<Need>;
   /**
    * Calls `onChange` whenever the result of `needsReboot` may have changed, until the signal
@@ -271,14 +271,14 @@ export interface Host {
   ): Promise<readonly Backend[]>;
   /**
    * Moves work off the host before a reboot.
-   * @param calledOff aborts if the reboot is canceled, even after the drain has resolved. Stop
+   * @param canceled aborts if the reboot is canceled, even after the drain has resolved. Stop
    * waiting when it does, but let a running command finish.
    */
   drain(
     facts: HookFacts,
     signal: AbortSignal,
     onWait?: OnWait,
-    calledOff?: AbortSignal,
+    canceled?: AbortSignal,
   ): Promise<HookResult>;
   /**
    * Returns whether the host is ready for work. If implemented, the agent waits for this before
@@ -345,16 +345,16 @@ export class CompleteHost implements Host {
     return (await this.#host.version()) || unknownVersion;
   }
 
-  holdBack(stopped: Stopped): void {
+  holdBack(stopped: BlockedUpdates): void {
     this.#host.holdBack?.(stopped);
   }
 
   async needsReboot(signal: AbortSignal): Promise<Need> {
     const need = await this.#host.needsReboot(signal);
-    if (need.needed === 'unknown') return { needed: 'unknown', why: givenReason(need.why) };
+    if (need.needed === 'unknown') return { needed: 'unknown', why: reasonOrDefault(need.why) };
     if (need.needed === 'no') return { ...need, outdated: need.outdated || undefined };
     const { target, ...others } = need;
-    return { ...others, reason: givenReason(need.reason), target: target || undefined };
+    return { ...others, reason: reasonOrDefault(need.reason), target: target || undefined };
   }
 
   async watchNeed(onChange: () => void, signal: AbortSignal): Promise<void> {
@@ -370,7 +370,7 @@ export class CompleteHost implements Host {
 
   async obstacle(signal: AbortSignal): Promise<Obstacle | undefined> {
     const found = await this.#host.obstacle?.(signal);
-    return found && { cause: found.cause, why: givenReason(found.why) };
+    return found && { cause: found.cause, why: reasonOrDefault(found.why) };
   }
 
   async abilities(): Promise<Abilities> {
@@ -384,7 +384,7 @@ export class CompleteHost implements Host {
 
   async checkServices(names: readonly string[], signal: AbortSignal): Promise<CheckResult> {
     const result = names.length === 0 ? undefined : await this.#host.checkServices?.(names, signal);
-    return explained(result ?? { isGreen: true });
+    return withCheckReason(result ?? { isGreen: true });
   }
 
   async isLast(signal: AbortSignal): Promise<boolean> {
@@ -400,30 +400,30 @@ export class CompleteHost implements Host {
 
   async backends(pages: readonly string[], signal: AbortSignal): Promise<Backends> {
     const found = (await this.#host.backends?.(pages, signal)) ?? [];
-    return 'fault' in found ? found : storable(found);
+    return 'fault' in found ? found : sanitizeBackends(found);
   }
 
   async otherBalancers(
     groups: readonly (readonly string[])[],
     signal: AbortSignal,
   ): Promise<readonly Backend[]> {
-    return storable((await this.#host.otherBalancers?.(groups, signal)) ?? []);
+    return sanitizeBackends((await this.#host.otherBalancers?.(groups, signal)) ?? []);
   }
 
   async drain(...given: Parameters<Host['drain']>): Promise<HookResult> {
-    return reasoned(await this.#host.drain(...given));
+    return withHookReason(await this.#host.drain(...given));
   }
 
   async isReady(signal: AbortSignal): Promise<CheckResult> {
-    return explained((await this.#host.isReady?.(signal)) ?? { isGreen: true });
+    return withCheckReason((await this.#host.isReady?.(signal)) ?? { isGreen: true });
   }
 
   async undrain(facts: HookFacts, signal: AbortSignal): Promise<HookResult> {
-    return reasoned(await this.#host.undrain(facts, signal));
+    return withHookReason(await this.#host.undrain(facts, signal));
   }
 
   async check(extra: readonly string[], signal: AbortSignal): Promise<CheckResult> {
-    return explained(await this.#host.check(extra, signal));
+    return withCheckReason(await this.#host.check(extra, signal));
   }
 
   setBalancers(pages: readonly string[], name: string): void {
@@ -432,11 +432,11 @@ export class CompleteHost implements Host {
 
   async inRotation(signal?: AbortSignal, isDecisive?: boolean): Promise<Rotation> {
     const found = (await this.#host.inRotation?.(signal, isDecisive)) ?? { isGreen: true };
-    return { ...explained(found), isReturning: found.isReturning, isHeld: found.isHeld };
+    return { ...withCheckReason(found), isReturning: found.isReturning, isHeld: found.isHeld };
   }
 
   async reboot(facts: HookFacts, signal: AbortSignal): Promise<HookResult> {
-    return reasoned(await this.#host.reboot(facts, signal));
+    return withHookReason(await this.#host.reboot(facts, signal));
   }
 
   async isGoingDown(): Promise<boolean> {
@@ -445,7 +445,7 @@ export class CompleteHost implements Host {
 }
 
 /** An invalid value in the host's record would hold up every reboot in the fleet. */
-function storable(backends: readonly Backend[]): Backend[] {
+function sanitizeBackends(backends: readonly Backend[]): Backend[] {
   return backends.map(({ name, spares, isUsed }) => ({
     name: String(name) || 'unnamed',
     spares: Math.min(Math.max(Math.floor(spares) || 0, 0), Number.MAX_SAFE_INTEGER),
@@ -453,10 +453,10 @@ function storable(backends: readonly Backend[]): Backend[] {
   }));
 }
 
-function explained(result: CheckResult): CheckResult {
-  return result.isGreen ? result : { isGreen: false, why: givenReason(result.why) };
+function withCheckReason(result: CheckResult): CheckResult {
+  return result.isGreen ? result : { isGreen: false, why: reasonOrDefault(result.why) };
 }
 
-function reasoned(result: HookResult): HookResult {
-  return result.isDone ? result : { isDone: false, why: givenReason(result.why) };
+function withHookReason(result: HookResult): HookResult {
+  return result.isDone ? result : { isDone: false, why: reasonOrDefault(result.why) };
 }

@@ -1,7 +1,7 @@
 import { type Compare, compare, op, pause, Session } from '@lockstep/client';
 import type { AliveRecord } from '../policy/records/records.ts';
 import { readAlive } from '../policy/records/stored-records.ts';
-import { cloned } from '../policy/steps/refusals.ts';
+import { recordClone } from '../policy/steps/refusals.ts';
 import { cloneAdvice } from '../policy/steps/registration.ts';
 import { HostRefusedError } from '../store/errors.ts';
 import { recordText } from '../store/fleet-feed.ts';
@@ -17,7 +17,7 @@ export interface IdentityClaim {
   readonly ttl: number;
   readonly abilities: Abilities;
   /** Describes this machine if it turns out to be a clone. */
-  readonly machine: Omit<Parameters<typeof cloned>[1], 'bootId'>;
+  readonly machine: Omit<Parameters<typeof recordClone>[1], 'bootId'>;
 }
 
 /** An agent's exclusive claim to its host ID, held through a session. */
@@ -57,7 +57,7 @@ export async function claimIdentity(
   const { client } = store;
   const session = await Session.open(client, { ttl: claim.ttl, signal });
   try {
-    const isOurs = await claimed(store, claim, { session, signal });
+    const isOurs = await writeClaim(store, claim, { session, signal });
     return new Identity(session, isOurs);
   } catch (error) {
     await session.close().catch(() => {});
@@ -70,7 +70,7 @@ interface Attempt {
   readonly signal: AbortSignal;
 }
 
-async function claimed(
+async function writeClaim(
   store: FleetStore,
   claim: IdentityClaim,
   { session, signal }: Attempt,
@@ -91,7 +91,7 @@ async function claimed(
     signal.throwIfAborted();
     session.assertValid();
     const existing = await client.get(key, { signal });
-    if (existing === undefined || isOwn(recordText(existing), bootId)) {
+    if (existing === undefined || isReplaceable(recordText(existing), bootId)) {
       const revision = existing?.modRevision ?? 0;
       const reply = await client.txn(
         {
@@ -106,7 +106,7 @@ async function claimed(
     if (client.clock.now() > timeoutAt) {
       const reason = `boot IDs ${readAlive(existing.value).bootId} and ${bootId} are both active`;
       const machine = { ...claim.machine, bootId };
-      await store.change(claim.id, ({ host }) => host && cloned(host, machine, clock.now()), {
+      await store.change(claim.id, ({ host }) => host && recordClone(host, machine, clock.now()), {
         by: 'agent',
         signal,
       });
@@ -122,7 +122,7 @@ async function claimed(
  * Returns whether the claim was made in this boot, or is invalid. A claim with another boot ID
  * comes either from the previous boot of this host or from another machine.
  */
-function isOwn(text: string, bootId: string): boolean {
+function isReplaceable(text: string, bootId: string): boolean {
   try {
     return readAlive(text).bootId === bootId;
   } catch {

@@ -1,8 +1,8 @@
 /** The `installing` phase: a drained host installs its updates. */
 import { packagesMax, packagesText } from '../policy/records/packages.ts';
-import type { Holder } from '../policy/records/phases.ts';
-import { failed, installed, lacking, verifying } from '../policy/steps/slots.ts';
-import { type AgentContext, changeInSlot, factsOf, isUnderRepair, newBootOf } from './context.ts';
+import type { SlotHolder } from '../policy/records/phases.ts';
+import { markFailed, markInstalled, withoutInstalled, markVerifying } from '../policy/steps/slots.ts';
+import { type AgentContext, changeInSlot, hookFactsOf, isUnderRepair, newBootOf } from './context.ts';
 import type { PendingUpdates } from './host.ts';
 
 /**
@@ -17,12 +17,12 @@ export async function pendingUpdates(
 }
 
 /** Waits for the installation. The host then drains again if it needs a reboot, and is verified otherwise. */
-export async function install(own: Holder, context: AgentContext): Promise<void> {
+export async function install(own: SlotHolder, context: AgentContext): Promise<void> {
   const { settings, until, store, bootId } = context;
   const { host, onEvent } = settings;
   const { id: grant, installed: packages = [] } = own.phase.slot;
   onEvent(`installing ${packagesText(packages)}`);
-  const result = await host.installer?.install({ ...factsOf(own), packages }, until);
+  const result = await host.installer?.install({ ...hookFactsOf(own), packages }, until);
   if (until.aborted) return;
   if (result?.isDone !== true) {
     const reason = `the installation failed: ${result?.why || 'the agent no longer installs updates'}`;
@@ -30,7 +30,7 @@ export async function install(own: Holder, context: AgentContext): Promise<void>
     const blames = result?.hasBegun === true ? 'update' : 'nothing';
     const isPaused = await isUnderRepair(own.id, context);
     await changeInSlot(grant, context, (now, at) =>
-      failed(now, { grant, at, reason, blames, isPaused, isInService: false }),
+      markFailed(now, { grant, at, reason, blames, isPaused, isInService: false }),
     );
     return;
   }
@@ -43,9 +43,9 @@ export async function install(own: Holder, context: AgentContext): Promise<void>
   onEvent(mayReboot ? 'installed; a reboot is needed' : 'installed; running checks');
   const boot = await newBootOf(own, context);
   await changeInSlot(grant, context, (found, at) => {
-    const now = lacking(found, left);
+    const now = withoutInstalled(found, left);
     return mayReboot && now.phase.kind === 'installing'
-      ? installed(now, grant, at)
-      : verifying(now, { ...boot, at });
+      ? markInstalled(now, grant, at)
+      : markVerifying(now, { ...boot, at });
   });
 }

@@ -1,4 +1,4 @@
-import type { Holding } from '../policy/records/phases.ts';
+import type { SlotPhase } from '../policy/records/phases.ts';
 
 /** What an agent can do while its host holds a slot. `steps.ts` has a function for each. */
 export type AgentStep =
@@ -11,14 +11,14 @@ export type AgentStep =
   | 'fallBack';
 
 /** What the agent knows besides the record. */
-export interface OwnFacts {
+export interface LocalFacts {
   readonly bootId: string;
   /** Whether the host is still on a trial boot, has a kernel to fall back to, and is not paused. */
   readonly mayFallBack?: boolean | undefined;
 }
 
 /** Derives the next step from the record, so that a restarted agent picks up where it left off. */
-export function nextAgentStep(phase: Holding, { bootId, mayFallBack }: OwnFacts): AgentStep {
+export function nextAgentStep(phase: SlotPhase, { bootId, mayFallBack }: LocalFacts): AgentStep {
   // A host may also reboot too early, for example in a power failure.
   const inSameBoot = (step: AgentStep): AgentStep =>
     bootId === phase.slot.bootId ? step : 'verify';

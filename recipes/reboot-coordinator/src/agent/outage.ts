@@ -4,7 +4,7 @@ import { fallBack } from './fall-back.ts';
 import type { AgentSettings } from './options.ts';
 
 /** Brings a host back into service while the agent cannot reach the store. The host keeps its slot. */
-export class Outage {
+export class StoreOutage {
   readonly #settings: AgentSettings;
   readonly #clock: Clock;
   #since: number | undefined;

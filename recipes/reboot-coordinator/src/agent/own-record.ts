@@ -4,7 +4,7 @@ import { decodeHost, encodeHost } from '../policy/records/stored-host.ts';
 import type { Step } from '../policy/steps/step.ts';
 import { ChangeSignal } from '../store/change-signal.ts';
 import { HostRefusedError } from '../store/errors.ts';
-import { type FleetStore, hostIn, type StoredHost, type Written } from '../store/fleet-store.ts';
+import { type FleetStore, hostIn, type StoredHost, type WrittenHost } from '../store/fleet-store.ts';
 
 interface OwnRecordOptions {
   readonly id: string;
@@ -68,7 +68,7 @@ export class OwnRecord {
   change(
     make: (host: RegisteredHost) => Step | undefined,
     conditions: readonly Compare[] = [],
-  ): Promise<Written | undefined> {
+  ): Promise<WrittenHost | undefined> {
     return this.put((host) => host && make(host), conditions);
   }
 
@@ -76,7 +76,7 @@ export class OwnRecord {
   async put(
     make: (host: RegisteredHost | undefined) => Step | undefined,
     conditions: readonly Compare[] = [],
-  ): Promise<Written | undefined> {
+  ): Promise<WrittenHost | undefined> {
     const { id, isOurs, signal } = this.#options;
     const options = { by: 'agent', if: [isOurs, ...conditions], signal };
     const written = await this.#store.change(id, ({ host }) => make(host), options, this.#latest);

@@ -1,9 +1,9 @@
 /** The agent's steps from an approved reboot until the host goes down. */
 import { pause } from '@lockstep/client';
 import { durationText } from '../policy/duration-text.ts';
-import type { Holder } from '../policy/records/phases.ts';
+import type { SlotHolder } from '../policy/records/phases.ts';
 import { policyDefaults } from '../policy/records/settings.ts';
-import { type AgentContext, factsOf } from './context.ts';
+import { type AgentContext, hookFactsOf } from './context.ts';
 import { giveUp } from './give-up.ts';
 import { obstacleFor } from './request-updates.ts';
 
@@ -20,14 +20,14 @@ const leaveMarginMs = 1_000;
 const failedCommandMs = 20_000;
 
 /** Runs the reboot command, and ends the session if the command is accepted. */
-export async function reboot(own: Holder, context: AgentContext): Promise<void> {
+export async function reboot(own: SlotHolder, context: AgentContext): Promise<void> {
   const { settings, until, store } = context;
   const { clock } = store.client;
   const { host, leaveWithinMs, onEvent } = settings;
   const { since, request } = own.phase;
   const leftMs = since + leaveWithinMs - store.clock.now();
   if (leftMs <= 0) {
-    if (await awaitsShutdown(context)) return;
+    if (await waitIfGoingDown(context)) return;
     const reason = `the host did not go down within ${durationText(leaveWithinMs)} of the reboot command`;
     return giveUp(own, { cause: 'fault', reason }, context);
   }
@@ -43,10 +43,10 @@ export async function reboot(own: Holder, context: AgentContext): Promise<void> 
   if (obstacle !== undefined && !(await host.isGoingDown()))
     return giveUp(own, { cause: 'objection', reason: obstacle.why }, context);
   onEvent(`rebooting: ${request.reason}`);
-  const ordered = await host.reboot(factsOf(own), until);
+  const result = await host.reboot(hookFactsOf(own), until);
   if (until.aborted) return;
-  if (!ordered.isDone) {
-    const reason = `the reboot command failed: ${ordered.why}`;
+  if (!result.isDone) {
+    const reason = `the reboot command failed: ${result.why}`;
     onEvent(`${reason}; waiting in case the host goes down anyway`);
     await pause(clock, Math.min(leftMs, failedCommandMs), until);
     if (until.aborted) return;
@@ -59,8 +59,8 @@ export async function reboot(own: Holder, context: AgentContext): Promise<void> 
 }
 
 /** The step of an overdue host that has not gone down. */
-export async function awaitShutdown(own: Holder, context: AgentContext): Promise<void> {
-  if (await awaitsShutdown(context)) return;
+export async function awaitShutdown(own: SlotHolder, context: AgentContext): Promise<void> {
+  if (await waitIfGoingDown(context)) return;
   await giveUp(own, { cause: 'overdue', reason: 'the host did not go down in time' }, context);
 }
 
@@ -68,7 +68,7 @@ export async function awaitShutdown(own: Holder, context: AgentContext): Promise
  * If a shutdown is scheduled, waits briefly and returns true. The host must keep its slot because
  * it will go down anyway.
  */
-async function awaitsShutdown({ settings, record }: AgentContext): Promise<boolean> {
+async function waitIfGoingDown({ settings, record }: AgentContext): Promise<boolean> {
   if (!(await settings.host.isGoingDown())) return false;
   await record.nextChange(settings.checkEveryMs);
   return true;

@@ -2,22 +2,22 @@ import { pause } from '@lockstep/client';
 import { LinkedController } from '@lockstep/client/internal';
 import { packagesMax, packagesText } from '../policy/records/packages.ts';
 import {
-  isHolding,
+  holdsSlot,
   type RegisteredHost,
   type Request,
   requestOf,
 } from '../policy/records/phases.ts';
-import { orderedReason } from '../policy/records/stored-host.ts';
-import { requested, withdrawn } from '../policy/steps/requests.ts';
-import { type Doubt, doubted, unanswered, yieldsToOrder } from '../policy/steps/unknown-need.ts';
-import { type AgentContext, pagesOfGroups } from './context.ts';
+import { manualReason } from '../policy/records/stored-host.ts';
+import { requestReboot, withdrawRequest } from '../policy/steps/requests.ts';
+import { type PatchIssue, setPatchIssue, unanswered, allowsManualReboot } from '../policy/steps/unknown-need.ts';
+import { type AgentContext, readStatsPages } from './context.ts';
 import type { Need, Obstacle, PendingUpdates } from './host.ts';
 import { pendingUpdates } from './installation.ts';
-import { orderIn, orderOf } from './order.ts';
-import { noteRetesting } from './retesting.ts';
-import { notePendingAgain, noteRollbacks } from './rollbacks.ts';
+import { manualRebootIn, manualRebootOf } from './order.ts';
+import { recordRetesting } from './retesting.ts';
+import { recordPendingAgain, recordRollbacks } from './rollbacks.ts';
 import { readBackends } from './spares.ts';
-import { holdBackStopped, wouldBootStopped } from './stopped.ts';
+import { syncBlockedUpdates, wouldBootBlocked } from './stopped.ts';
 
 /**
  * How long the first poll of the sources may take before the host's patch status counts as unknown.
@@ -25,11 +25,11 @@ import { holdBackStopped, wouldBootStopped } from './stopped.ts';
 const firstAnswerMs = 1_000;
 
 /** An obstacle takes precedence, because what the sources report may be about to change. */
-type Finding =
+type PollResult =
   | (Need & Pick<Request, 'origin' | 'packages'>)
   | ({ readonly needed: 'not now'; readonly isOrdered: boolean } & Obstacle);
 
-export interface UpdateHooks {
+export interface PollHooks {
   /** Logs a message, unless it repeats the previous one. */
   report(sentence: string): void;
   /** Brings the rest of the record up to date. */
@@ -37,28 +37,28 @@ export interface UpdateHooks {
 }
 
 /** Asks the host whether it needs a reboot, and keeps the request in its record up to date. */
-export class RequestUpdates {
+export class UpdatePoller {
   #hasAnswer = false;
 
-  async run(own: RegisteredHost, context: AgentContext, hooks: UpdateHooks): Promise<void> {
+  async run(own: RegisteredHost, context: AgentContext, hooks: PollHooks): Promise<void> {
     const { record, until, store, settings, retryPause } = context;
-    const found = await this.#awaitFinding(own, context);
-    await noteRollbacks(context);
+    const found = await this.#awaitPoll(own, context);
+    await recordRollbacks(context);
     if (until.aborted) return;
     if (found.needed === 'unknown' || found.needed === 'not now') {
       const isObstacle = found.needed === 'not now';
-      await noteDoubt(isObstacle ? found : { why: found.why }, context);
+      await recordPatchIssue(isObstacle ? found : { why: found.why }, context);
       // If an operator had requested a reboot, the result wouldn't be `unknown`.
       const isOrdered = isObstacle && found.isOrdered;
-      if (!isOrdered && waitsByOrder(record.latest)) {
+      if (!isOrdered && isManualRequest(record.latest)) {
         await record.change((now) =>
-          waitsByOrder(now) ? withdrawn(now, store.clock.now()) : undefined,
+          isManualRequest(now) ? withdrawRequest(now, store.clock.now()) : undefined,
         );
       }
       const what = isObstacle ? 'reboot postponed' : 'cannot determine whether a reboot is needed';
       return hooks.report(`${what}: ${found.why}`);
     }
-    await notePendingAgain(found.packages ?? [], context);
+    await recordPendingAgain(found.packages ?? [], context);
     await hooks.beforeRequest(found.needed === 'yes');
     const isLast = found.needed === 'yes' && (await settings.host.isLast(until));
     const { report, fault } = found.needed === 'yes' ? await readBackends(context, until) : {};
@@ -66,16 +66,16 @@ export class RequestUpdates {
     // The host must never look patched between writes, so record a new issue before withdrawing the
     // request, and clear an old one last.
     if (outdated !== undefined)
-      await noteDoubt({ cause: 'outdated', why: outdated, skipped }, context);
+      await recordPatchIssue({ cause: 'outdated', why: outdated, skipped }, context);
     const next = await record.change((now) => {
-      if (isHolding(now.phase)) return undefined;
+      if (holdsSlot(now.phase)) return undefined;
       const at = store.clock.now();
-      if (found.needed === 'no') return withdrawn(now, at);
+      if (found.needed === 'no') return withdrawRequest(now, at);
       const backends = fault === undefined ? report : requestOf(now.phase)?.backends;
-      return retryPause.applyTo(now, requested(now, { ...found, isLast, backends }, at));
+      return retryPause.applyTo(now, requestReboot(now, { ...found, isLast, backends }, at));
     });
     if (outdated !== undefined) return hooks.report(`not patched: ${outdated}`);
-    if (record.latest?.unknownNeed !== undefined) await noteDoubt(undefined, context);
+    if (record.latest?.unknownNeed !== undefined) await recordPatchIssue(undefined, context);
     const [was, phase] = [own.phase, next?.host.phase];
     if (phase?.kind === 'waiting' && was.kind !== 'waiting') {
       const { packages, reason } = phase.request;
@@ -85,22 +85,22 @@ export class RequestUpdates {
   }
 
   /** Polls the host. If that takes too long, records that the host isn't known to be patched. */
-  async #awaitFinding(own: RegisteredHost, context: AgentContext): Promise<Finding> {
+  async #awaitPoll(own: RegisteredHost, context: AgentContext): Promise<PollResult> {
     const { record, until, store, settings } = context;
     const answered = new LinkedController(until);
     const over = answered.signal;
     const noting = async (): Promise<void> => {
-      const patienceMs = this.#hasAnswer ? Math.max(settings.pollMs, firstAnswerMs) : firstAnswerMs;
-      await pause(store.client.clock, patienceMs, over);
+      const graceMs = this.#hasAnswer ? Math.max(settings.pollMs, firstAnswerMs) : firstAnswerMs;
+      await pause(store.client.clock, graceMs, over);
       if (over.aborted) return;
       await record.change((now) =>
         (now.unknownNeed ?? requestOf(now.phase)) !== undefined
           ? undefined
-          : doubted(now, unanswered, store.clock.now()),
+          : setPatchIssue(now, unanswered, store.clock.now()),
       );
     };
     const [found, noted] = await Promise.allSettled([
-      find(own, context).finally(() => answered.abort()),
+      pollHost(own, context).finally(() => answered.abort()),
       noting(),
     ]);
     if (found.status === 'rejected') throw found.reason;
@@ -110,23 +110,23 @@ export class RequestUpdates {
   }
 }
 
-function waitsByOrder(host: RegisteredHost | undefined): boolean {
+function isManualRequest(host: RegisteredHost | undefined): boolean {
   return requestOf(host?.phase)?.origin === 'order';
 }
 
-async function find(own: RegisteredHost, context: AgentContext): Promise<Finding> {
+async function pollHost(own: RegisteredHost, context: AgentContext): Promise<PollResult> {
   const { store, settings, until } = context;
-  const [order, stopped] = await Promise.all([
-    store.client.get(store.keys.now(own.id), { signal: until }).then(orderIn),
-    holdBackStopped(context),
+  const [order, blocked] = await Promise.all([
+    store.client.get(store.keys.now(own.id), { signal: until }).then(manualRebootIn),
+    syncBlockedUpdates(context),
   ]);
-  await noteRetesting(stopped.ownPackages, context);
+  await recordRetesting(blocked.ownPackages, context);
   const isOrdered = order !== undefined;
   const need = await settings.host.needsReboot(until);
   // A manual reboot installs nothing, unless it would boot a blocked version that a newer update
   // may replace.
-  const canRunOrder = isOrdered && !(await wouldBootStopped(stopped, context));
-  const pending = canRunOrder ? { packages: [] } : await pendingUpdates(context);
+  const canRunManual = isOrdered && !(await wouldBootBlocked(blocked, context));
+  const pending = canRunManual ? { packages: [] } : await pendingUpdates(context);
   // Check for obstacles after the sources, because a package requests a reboot before it has
   // finished installing.
   const reboots = need.needed === 'yes' && pending.packages.length === 0;
@@ -134,13 +134,13 @@ async function find(own: RegisteredHost, context: AgentContext): Promise<Finding
   if (obstacle !== undefined) return { needed: 'not now', isOrdered, ...obstacle };
   if (order === undefined || need.needed === 'yes' || pending.packages.length > 0)
     return withUpdates(need, pending);
-  const reason = orderedReason(order);
+  const reason = manualReason(order);
   // A manual reboot also boots the installed version, which may be paused or untested.
   return { needed: 'yes', origin: 'order', reason, ...(await settings.host.nextVersion(until)) };
 }
 
 /** Packages come first, because they may replace the kernel that the host would boot. */
-function withUpdates(need: Need, pending: PendingUpdates): Finding {
+function withUpdates(need: Need, pending: PendingUpdates): PollResult {
   const { packages, fault, heldBack } = pending;
   const origin = 'source';
   if (packages.length > 0)
@@ -166,24 +166,24 @@ function withUpdates(need: Need, pending: PendingUpdates): Finding {
 export async function obstacleFor(
   { id, phase }: RegisteredHost,
   context: AgentContext,
-  looksAtBalancers = requestOf(phase)?.packages === undefined,
+  checksBalancers = requestOf(phase)?.packages === undefined,
 ): Promise<Obstacle | undefined> {
   const obstacle =
     (await context.settings.host.obstacle(context.until)) ??
-    (looksAtBalancers ? await asOnlyBalancer(context) : undefined);
-  if (obstacle === undefined || !yieldsToOrder(obstacle)) return obstacle;
-  return (await orderOf(id, context)) === undefined ? obstacle : undefined;
+    (checksBalancers ? await onlyBalancerObstacle(context) : undefined);
+  if (obstacle === undefined || !allowsManualReboot(obstacle)) return obstacle;
+  return (await manualRebootOf(id, context)) === undefined ? obstacle : undefined;
 }
 
-async function asOnlyBalancer(context: AgentContext): Promise<Obstacle | undefined> {
+async function onlyBalancerObstacle(context: AgentContext): Promise<Obstacle | undefined> {
   const { settings, until } = context;
-  const why = await settings.host.whyOnlyBalancer(await pagesOfGroups(context), until);
+  const why = await settings.host.whyOnlyBalancer(await readStatsPages(context), until);
   return why === undefined ? undefined : { cause: 'only-balancer', why };
 }
 
-export async function noteDoubt(
-  doubt: Doubt | undefined,
+export async function recordPatchIssue(
+  issue: PatchIssue | undefined,
   { record, store }: AgentContext,
 ): Promise<void> {
-  await record.change((now) => doubted(now, doubt, store.clock.now()));
+  await record.change((now) => setPatchIssue(now, issue, store.clock.now()));
 }

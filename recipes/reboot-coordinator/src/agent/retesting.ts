@@ -7,7 +7,7 @@ import type { AgentContext } from './context.ts';
  * Records which blocked packages from its own failures the host still has. The coordinator unblocks
  * them if the host stays healthy.
  */
-export async function noteRetesting(
+export async function recordRetesting(
   blocked: readonly string[],
   context: AgentContext,
 ): Promise<void> {

@@ -12,7 +12,7 @@ const pauseMsMax = 4 * 3_600_000;
  */
 export class RetryPause {
   #lastMs = 0;
-  #orderedAt: number | undefined;
+  #requestedAt: number | undefined;
 
   get current(): number {
     return Math.max(this.#lastMs, policyDefaults.retryAfterMs);
@@ -28,9 +28,9 @@ export class RetryPause {
    * Returns the pause after another failed attempt. @param requestedAt when an operator requested
    * the reboot.
    */
-  next(orderedAt: number | undefined): number {
-    const lastMs = orderedAt === undefined || orderedAt === this.#orderedAt ? this.#lastMs : 0;
-    this.#orderedAt = orderedAt;
+  next(requestedAt: number | undefined): number {
+    const lastMs = requestedAt === undefined || requestedAt === this.#requestedAt ? this.#lastMs : 0;
+    this.#requestedAt = requestedAt;
     let ms: number = policyDefaults.retryAfterMs;
     // The recorded pause may be a little shorter, because the host first had to return to service.
     while (ms < lastMs * 1.5) ms *= 2;

@@ -4,19 +4,19 @@
  */
 import { packagesMax } from '../policy/records/packages.ts';
 import { recentPackages } from '../policy/steps/blame.ts';
-import { rolledBack } from '../policy/steps/slots.ts';
+import { recordRollback } from '../policy/steps/slots.ts';
 import type { AgentContext } from './context.ts';
 import type { Rollbacks } from './host.ts';
-import { holdBackStopped } from './stopped.ts';
+import { syncBlockedUpdates } from './stopped.ts';
 
 /** Records the rollbacks that the installer has detected. */
-export async function noteRollbacks(context: AgentContext): Promise<void> {
+export async function recordRollbacks(context: AgentContext): Promise<void> {
   const { installer } = context.settings.host;
   await installer?.reportRollbacks?.((found) => write(found, context), context.until);
 }
 
 /** Records the packages of the last installation that are pending again. */
-export async function notePendingAgain(
+export async function recordPendingAgain(
   pending: readonly string[],
   context: AgentContext,
 ): Promise<void> {
@@ -30,11 +30,11 @@ export async function notePendingAgain(
 async function write({ downgraded, removed }: Rollbacks, context: AgentContext): Promise<boolean> {
   const { record, store } = context;
   // Blocking a package twice would require a second `resume`.
-  const { packages: stopped } = await holdBackStopped(context);
-  const blamed = downgraded.filter((one) => !stopped.includes(one)).slice(0, packagesMax);
+  const { packages: blocked } = await syncBlockedUpdates(context);
+  const blamed = downgraded.filter((one) => !blocked.includes(one)).slice(0, packagesMax);
   const gone = [...downgraded, ...removed];
   const written = await record.change((now) =>
-    rolledBack(now, { gone, downgraded: blamed }, store.clock.now()),
+    recordRollback(now, { gone, downgraded: blamed }, store.clock.now()),
   );
   return written !== undefined;
 }

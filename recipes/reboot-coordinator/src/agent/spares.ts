@@ -1,12 +1,12 @@
 /** Reports the host's backends, and checks them again around the drain because reports grow stale. */
 import { DeniedError, pause } from '@lockstep/client';
-import type { Holder } from '../policy/records/phases.ts';
+import type { SlotHolder } from '../policy/records/phases.ts';
 import type { BackendReport } from '../policy/records/records.ts';
 import { decodePhase } from '../policy/records/stored-host.ts';
 import { type OtherHost, shortageOf } from '../policy/rules/backends.ts';
-import { type AgentContext, pagesOfGroups } from './context.ts';
+import { type AgentContext, readStatsPages } from './context.ts';
 
-interface Finding {
+interface BackendCheck {
   /** Undefined if the host shares no backend, or if that is unknown. */
   readonly report?: BackendReport | undefined;
   /** Why the backends are unknown. */
@@ -15,9 +15,9 @@ interface Finding {
   readonly shortage?: string | undefined;
 }
 
-export async function readBackends(context: AgentContext, signal: AbortSignal): Promise<Finding> {
+export async function readBackends(context: AgentContext, signal: AbortSignal): Promise<BackendCheck> {
   const { settings, store, identity } = context;
-  const groups = await pagesOfGroups(context);
+  const groups = await readStatsPages(context);
   const at = store.clock.now();
   const backends = await settings.host.backends(groups.flat(), signal);
   if ('fault' in backends)
@@ -30,7 +30,7 @@ export async function readBackends(context: AgentContext, signal: AbortSignal): 
 }
 
 /** Checks a host that has not started to drain. Coordinators before 1.4 grant slots regardless of backends. */
-export async function checkBeforeDrain(own: Holder, context: AgentContext): Promise<Finding> {
+export async function checkBeforeDrain(own: SlotHolder, context: AgentContext): Promise<BackendCheck> {
   const first = await readBackends(context, context.until);
   if (first.report === undefined) return first;
   const earlier = await earlierSlots(own, context);
@@ -43,10 +43,10 @@ export async function checkBeforeDrain(own: Holder, context: AgentContext): Prom
 
 /** Checks the backends in which the host was serving when its drain started. */
 export async function checkLastServer(
-  { group, phase }: Holder,
+  { group, phase }: SlotHolder,
   context: AgentContext,
   signal: AbortSignal,
-): Promise<Finding> {
+): Promise<BackendCheck> {
   const { backends: left } = phase.slot;
   if (left === undefined) return {};
   const found = await readBackends(context, signal);
@@ -56,7 +56,7 @@ export async function checkLastServer(
 
 /** Resolves with the reason when a backend loses its last other server, or without one when the signal aborts. */
 export async function watchLastServer(
-  own: Holder,
+  own: SlotHolder,
   context: AgentContext,
   signal: AbortSignal,
 ): Promise<string | undefined> {
@@ -70,7 +70,7 @@ export async function watchLastServer(
   return undefined;
 }
 
-async function earlierSlots(own: Holder, { store, until }: AgentContext): Promise<OtherHost[]> {
+async function earlierSlots(own: SlotHolder, { store, until }: AgentContext): Promise<OtherHost[]> {
   const earlier: OtherHost[] = [];
   try {
     for await (const record of store.hosts({ signal: until })) {

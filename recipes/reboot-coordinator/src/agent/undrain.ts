@@ -1,14 +1,14 @@
 import { pause } from '@lockstep/client';
-import { isHolding, type Red, type RegisteredHost, redOf } from '../policy/records/phases.ts';
-import { checkedAfterUpdate } from '../policy/steps/health.ts';
-import { type AgentContext, factsOf } from './context.ts';
-import { ShownCheck } from './shown-check.ts';
+import { holdsSlot, type HealthFailure, type RegisteredHost, healthFailureOf } from '../policy/records/phases.ts';
+import { recordUpdateCheck } from '../policy/steps/health.ts';
+import { type AgentContext, hookFactsOf } from './context.ts';
+import { HealthThrottle } from './shown-check.ts';
 
 /**
  * `notReady`: the host itself is at fault. `refused`: the cause may lie elsewhere, such as an
  * unreachable load balancer.
  */
-export type Undrained =
+export type UndrainResult =
   | { readonly isDone: true }
   | { readonly isDone: false; readonly cause: 'notReady' | 'refused'; readonly why: string };
 
@@ -16,30 +16,30 @@ export type Undrained =
 export async function undrainWhenReady(
   own: RegisteredHost,
   context: AgentContext,
-): Promise<Undrained> {
+): Promise<UndrainResult> {
   const { settings, until, store } = context;
   const { host, verifyWithinMs, checkEveryMs, onEvent } = settings;
   const { clock } = store.client;
   const timeoutAt = clock.now() + verifyWithinMs;
   // Without a slot, this part of the record holds the health monitor's results, so leave it alone.
-  const show = (found: Red | undefined): Promise<unknown> =>
+  const show = (found: HealthFailure | undefined): Promise<unknown> =>
     context.record.change((now) =>
-      isHolding(now.phase) ? checkedAfterUpdate(now, found, store.clock.now()) : undefined,
+      holdsSlot(now.phase) ? recordUpdateCheck(now, found, store.clock.now()) : undefined,
     );
-  const shown = new ShownCheck(undefined, clock);
+  const throttle = new HealthThrottle(undefined, clock);
   for (;;) {
     const found = await host.isReady(until);
     if (until.aborted) return { isDone: false, cause: 'notReady', why: 'aborted' };
     if (found.isGreen) break;
     const why = `not ready: ${found.why}`;
     if (clock.now() >= timeoutAt) return { isDone: false, cause: 'notReady', why };
-    if (shown.changeTo({ cause: 'check', why })) {
+    if (throttle.changeTo({ cause: 'check', why })) {
       onEvent(`waiting to undrain because the host is ${why}`);
       await show({ cause: 'check', why });
     }
     await pause(clock, checkEveryMs, until);
   }
-  if (shown.changeTo(undefined)) await show(redOf(own.health));
-  const result = await host.undrain(factsOf(own), until);
+  if (throttle.changeTo(undefined)) await show(healthFailureOf(own.health));
+  const result = await host.undrain(hookFactsOf(own), until);
   return result.isDone ? result : { ...result, cause: 'refused' };
 }

@@ -2,40 +2,40 @@ import { pause } from '@lockstep/client';
 import { backoffMs } from '@lockstep/client/internal';
 import {
   failureOf,
-  type Holder,
+  type SlotHolder,
   isPastReboot,
-  type Red,
+  type HealthFailure,
   type RegisteredHost,
-  redOf,
+  healthFailureOf,
   slotOf,
   stateOf,
 } from '../policy/records/phases.ts';
 import { type GroupPolicy, policyDefaults } from '../policy/records/settings.ts';
-import { checked, checkedAfterUpdate, withProof } from '../policy/steps/health.ts';
+import { recordCheck, recordUpdateCheck, withSoakState } from '../policy/steps/health.ts';
 import { withClockRestarted, withVersion } from '../policy/steps/healthy-time.ts';
 import {
-  type Failed,
-  failed,
-  fallingBack,
-  finished,
-  givenBack,
-  verifying,
+  type SlotFailure,
+  markFailed,
+  markFallingBack,
+  markDone,
+  returnSlot,
+  markVerifying,
 } from '../policy/steps/slots.ts';
 import type { Step } from '../policy/steps/step.ts';
-import { doubted, unanswered } from '../policy/steps/unknown-need.ts';
+import { setPatchIssue, unanswered } from '../policy/steps/unknown-need.ts';
 import {
   type AgentContext,
   changeInSlot,
   checksOf,
-  examine,
+  checkHealth,
   isUnderRepair,
   keepKernel,
   newBootOf,
   policyOf,
 } from './context.ts';
 import { mayFallBack } from './fall-back.ts';
-import { noteRollbacks } from './rollbacks.ts';
-import { ShownCheck } from './shown-check.ts';
+import { recordRollbacks } from './rollbacks.ts';
+import { HealthThrottle } from './shown-check.ts';
 import { undrainWhenReady } from './undrain.ts';
 
 /** The maximum delay between undrain attempts. */
@@ -48,10 +48,10 @@ const retryMsMax = 30_000;
 export class Verification {
   readonly #context: AgentContext;
   /** The host as it was when the verification began. */
-  readonly #own: Holder;
+  readonly #own: SlotHolder;
   readonly #grant: string;
 
-  constructor(context: AgentContext, own: Holder) {
+  constructor(context: AgentContext, own: SlotHolder) {
     this.#context = context;
     this.#own = own;
     this.#grant = own.phase.slot.id;
@@ -62,15 +62,15 @@ export class Verification {
     const [own, grant] = [this.#own, this.#grant];
     if (!isPastReboot(own.phase)) {
       const boot = await newBootOf(own, this.#context);
-      await this.#change((now, at) => verifying(now, { ...boot, at }));
+      await this.#change((now, at) => markVerifying(now, { ...boot, at }));
       settings.onEvent(`rebooted into ${version}; running checks`);
     }
-    if (!(await this.#isUndrained()) || !(await this.#isGreen())) return;
+    if (!(await this.#tryUndrain()) || !(await this.#awaitHealthy())) return;
     const { slot } = own.phase;
-    if (bootId === slot.bootId && slot.installed === undefined) return this.#waitAgain();
+    if (bootId === slot.bootId && slot.installed === undefined) return this.#requeue();
     await keepKernel(this.#context);
     // An operator may have repaired the host by downgrading a package.
-    await noteRollbacks(this.#context);
+    await recordRollbacks(this.#context);
     const { target } = own.phase.request;
     // The version command may have failed right after the boot. Run it again.
     const runs = await settings.host.version();
@@ -86,8 +86,8 @@ export class Verification {
     }
     await this.#change((now, at) => {
       // The host isn't known to be patched until its sources have been polled in this boot.
-      const host = doubted(now, unanswered, at)?.host ?? now;
-      return finished(this.#proven(withVersion(host, runs, at)), grant, at);
+      const host = setPatchIssue(now, unanswered, at)?.host ?? now;
+      return markDone(this.#asHealthy(withVersion(host, runs, at)), grant, at);
     });
     settings.onEvent('back in service; slot released');
   }
@@ -95,7 +95,7 @@ export class Verification {
   /**
    * Undrains the host, retrying on failure. If that takes too long, the host is marked as failed.
    */
-  async #isUndrained(): Promise<boolean> {
+  async #tryUndrain(): Promise<boolean> {
     const { settings, until, store } = this.#context;
     const { clock } = store.client;
     const isBroken = this.#own.phase.kind === 'broken';
@@ -106,17 +106,17 @@ export class Verification {
       if (undrained.isDone) return true;
       const reason = `undraining failed: ${undrained.why}`;
       if (undrained.cause === 'notReady' || clock.now() >= timeoutAt) {
-        const isAtFault = undrained.cause === 'notReady' || (await this.#hasRedCheck());
+        const isAtFault = undrained.cause === 'notReady' || (await this.#hasFailingCheck());
         if (until.aborted) return false;
         const blames = isAtFault ? 'update' : 'nothing';
-        if (blames === 'update' && (await this.#fallsBack(reason))) return false;
+        if (blames === 'update' && (await this.#tryFallBack(reason))) return false;
         await this.#fail({ reason, isInService: false, blames });
         await pause(clock, settings.pollMs, until);
         return false;
       }
       if (attempt === 0) {
         settings.onEvent(`${reason}; retrying`);
-        await this.#change((host) => checked(host, { cause: 'balancer', why: reason }));
+        await this.#change((host) => recordCheck(host, { cause: 'balancer', why: reason }));
       }
       await pause(clock, backoffMs(attempt, settings.checkEveryMs, retryMsMax), until);
     }
@@ -126,12 +126,12 @@ export class Verification {
    * Gives back the slot of a host that failed before rebooting and has since recovered. The host
    * keeps its request.
    */
-  async #waitAgain(): Promise<void> {
+  async #requeue(): Promise<void> {
     const { settings, retryPause } = this.#context;
     const reason = failureOf(this.#own.phase)?.reason ?? 'it failed';
     await this.#change((now, at) => {
       const back = { grant: this.#grant, at, reason, isAsking: true };
-      return givenBack(this.#proven(withClockRestarted(now, at)), {
+      return returnSlot(this.#asHealthy(withClockRestarted(now, at)), {
         ...back,
         notBefore: at + retryPause.current,
       });
@@ -154,77 +154,77 @@ export class Verification {
    * Waits until the host has been healthy and in rotation for the soak period. @returns false if
    * the agent was stopped or the slot was released.
    */
-  async #isGreen(): Promise<boolean> {
+  async #awaitHealthy(): Promise<boolean> {
     const own = this.#own;
     const { settings, until, store, record } = this.#context;
     const { clock } = store.client;
     let checkedAt = clock.now();
-    let redMs = 0;
-    let greenSince: number | undefined;
+    let failingMs = 0;
+    let healthySince: number | undefined;
     let isFailed = own.phase.kind === 'broken';
-    const shown = new ShownCheck(redOf((record.latest ?? own).health), clock);
+    const throttle = new HealthThrottle(healthFailureOf((record.latest ?? own).health), clock);
     for (;;) {
       // Read the policy each time, so that an operator can correct a wrong check in the meantime.
       const policy = await policyOf(own, this.#context);
       const soakMs = policy?.soakMs ?? policyDefaults.soakMs;
-      const found = await this.#examine(policy);
+      const found = await this.#checkHealth(policy);
       if (until.aborted) return false;
       const now = clock.now();
-      if (shown.changeTo(found)) {
-        settings.onEvent(findingText(found));
-        await this.#change((host, at) => checkedAfterUpdate(host, found, at));
+      if (throttle.changeTo(found)) {
+        settings.onEvent(healthText(found));
+        await this.#change((host, at) => recordUpdateCheck(host, found, at));
       }
-      greenSince = found === undefined ? (greenSince ?? now) : undefined;
-      if (greenSince !== undefined && now - greenSince >= soakMs) return true;
+      healthySince = found === undefined ? (healthySince ?? now) : undefined;
+      if (healthySince !== undefined && now - healthySince >= soakMs) return true;
       if (found?.cause === 'check') {
-        redMs += now - checkedAt;
-        if (redMs > settings.verifyWithinMs) {
-          if (await this.#fallsBack(found.why)) return false;
+        failingMs += now - checkedAt;
+        if (failingMs > settings.verifyWithinMs) {
+          if (await this.#tryFallBack(found.why)) return false;
           if (!isFailed)
             await this.#fail({ reason: found.why, isInService: false, blames: 'update' });
           isFailed = true;
         }
       }
       checkedAt = now;
-      const leftMs = greenSince === undefined ? settings.checkEveryMs : soakMs - (now - greenSince);
+      const leftMs = healthySince === undefined ? settings.checkEveryMs : soakMs - (now - healthySince);
       await pause(clock, Math.min(settings.checkEveryMs, Math.max(1, leftMs)), until);
       if (until.aborted) return false;
       if (slotOf((await record.read()).phase)?.id !== this.#grant) return false;
     }
   }
 
-  #examine(policy: GroupPolicy | undefined): Promise<Red | undefined> {
+  #checkHealth(policy: GroupPolicy | undefined): Promise<HealthFailure | undefined> {
     const { id, phase } = this.#own;
     const { services } = phase.slot;
-    return examine({ checks: checksOf(policy, id), services, isDecisive: true }, this.#context);
+    return checkHealth({ checks: checksOf(policy, id), services, isDecisive: true }, this.#context);
   }
 
   /**
    * Tells whether the update is to blame for a failed undrain, which may have tried to start a
    * broken service.
    */
-  async #hasRedCheck(): Promise<boolean> {
-    return (await this.#examine(await policyOf(this.#own, this.#context)))?.cause === 'check';
+  async #hasFailingCheck(): Promise<boolean> {
+    return (await this.#checkHealth(await policyOf(this.#own, this.#context)))?.cause === 'check';
   }
 
   /** Starts a fallback if the host is failing on a trial boot, unless an operator has paused it. */
-  async #fallsBack(why: string): Promise<boolean> {
+  async #tryFallBack(why: string): Promise<boolean> {
     const { settings } = this.#context;
     if (!(await mayFallBack(this.#context))) return false;
     const reason = `${why}; falling back to ${this.#own.phase.slot.version}`;
     settings.onEvent(`failed: ${reason}`);
     await this.#change((now, at) =>
-      fallingBack(now, { grant: this.#grant, at, reason, blames: 'kernel' }),
+      markFallingBack(now, { grant: this.#grant, at, reason, blames: 'kernel' }),
     );
     return true;
   }
 
-  async #fail(what: Omit<Failed, 'grant' | 'at'>): Promise<void> {
+  async #fail(what: Omit<SlotFailure, 'grant' | 'at'>): Promise<void> {
     if (this.#own.phase.kind === 'broken' && !what.isInService) return;
     this.#context.settings.onEvent(`failed: ${what.reason}`);
     const isPaused = await isUnderRepair(this.#own.id, this.#context);
     await this.#change((now, at) =>
-      failed(what.isInService ? this.#proven(now) : now, {
+      markFailed(what.isInService ? this.#asHealthy(now) : now, {
         ...what,
         grant: this.#grant,
         at,
@@ -234,8 +234,8 @@ export class Verification {
   }
 
   /** Records that the checks have passed for the soak period. */
-  #proven(host: RegisteredHost): RegisteredHost {
-    return withProof(host, { kind: 'green', session: this.#context.identity.session.leaseId });
+  #asHealthy(host: RegisteredHost): RegisteredHost {
+    return withSoakState(host, { kind: 'green', session: this.#context.identity.session.leaseId });
   }
 
   #change(make: (now: RegisteredHost, at: number) => Step): Promise<void> {
@@ -243,7 +243,7 @@ export class Verification {
   }
 }
 
-function findingText(found: Red | undefined): string {
+function healthText(found: HealthFailure | undefined): string {
   if (found === undefined) return 'all checks are passing again';
   const what = found.cause === 'check' ? 'a check is failing after the reboot' : 'keeping the slot';
   return `${what}: ${found.why}`;

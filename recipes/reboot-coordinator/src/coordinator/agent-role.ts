@@ -33,7 +33,7 @@ export interface AgentRole {
    * permissions for that group.
    */
   readonly oldGroup?: string | undefined;
-  readonly rights: readonly KeyRight[];
+  readonly rights: readonly KeyPermission[];
 }
 
 /**
@@ -62,9 +62,9 @@ export async function setAgentRole(
   // A host that holds a slot of its old group must be able to release it.
   const groups = [...new Set([group, oldGroup ?? group])];
   const checks = groups.flatMap((name) => policies.get(name)?.checks ?? []);
-  const rights = agentRights(new FleetKeys(fleet), { host, groups, checks });
+  const rights = agentPermissions(new FleetKeys(fleet), { host, groups, checks });
   const role = `${fleet}-agent-${host}`;
-  await setRights(new Auth(client), role, rights, call);
+  await setPermissions(new Auth(client), role, rights, call);
   const moved = oldGroup === undefined || oldGroup === group ? {} : { oldGroup };
   return { role, host, isRegistered, group, ...moved, rights };
 }
@@ -83,14 +83,14 @@ export async function setSharedAgentRole(
   const [auth, role] = [new Auth(client), `${fleet}-agents`];
   await addRole(auth, role, call);
   const existing = await auth.permissionsOf(role, call);
-  for (const right of sharedRights(fleet)) {
+  for (const right of sharedPermissions(fleet)) {
     const { permission, ...range } = right;
     // Granting a permission would replace one that an operator has set on the same range.
     const had = existing.find((one) => isSameRange(one, right))?.permission ?? permission;
     await auth.grantPermission(role, had === permission ? permission : 'readwrite', range, call);
   }
   // Revoke these last, so that running agents are never missing a permission.
-  for (const right of rightsOfVersion12(fleet)) {
+  for (const right of permissionsOfVersion12(fleet)) {
     const { permission, ...range } = right;
     if (existing.some((one) => one.permission === permission && isSameRange(one, right)))
       await auth.revokePermission(role, range, call);
@@ -99,13 +99,13 @@ export async function setSharedAgentRole(
   // detect one.
   const members = await new Members(client).list(call);
   if (members.some(({ health }) => health !== undefined))
-    await auth.grantPermission(role, 'readwrite', { prefix: bytesOf(receipts) }, call);
+    await auth.grantPermission(role, 'readwrite', { prefix: bytesOf(receiptsPrefix) }, call);
   return role;
 }
 
-type SharedRight = Omit<KeyRight, 'permission'> & Pick<Permission, 'permission'>;
+type SharedPermission = Omit<KeyPermission, 'permission'> & Pick<Permission, 'permission'>;
 
-function sharedRights(fleet: string): SharedRight[] {
+function sharedPermissions(fleet: string): SharedPermission[] {
   const keys = new FleetKeys(fleet);
   const ofRecords = [
     'hosts',
@@ -119,17 +119,17 @@ function sharedRights(fleet: string): SharedRight[] {
   ];
   const ofMessages = [keys.history, keys.allNotified, `${fleet}.untold/`, `${fleet}.notifier.`];
   return [
-    below('read', keys.root),
+    onPrefix('read', keys.root),
     { permission: 'read', key: keys.webhooks },
     ...[keys.guard, keys.store].map((key) => ({ permission: 'write', key }) as const),
-    ...ofRecords.map((folder) => below('write', `${keys.root}${folder}/`)),
-    below('write', keys.allUndelivered),
-    ...[keys.coordinator, ...ofMessages].map((prefix) => below('readwrite', prefix)),
+    ...ofRecords.map((folder) => onPrefix('write', `${keys.root}${folder}/`)),
+    onPrefix('write', keys.allUndelivered),
+    ...[keys.coordinator, ...ofMessages].map((prefix) => onPrefix('readwrite', prefix)),
   ];
 }
 
 /** Version 1.2 permitted all keys of the fleet, except for the policies and the webhooks. */
-function rightsOfVersion12(fleet: string): KeyRight[] {
+function permissionsOfVersion12(fleet: string): KeyPermission[] {
   const keys = new FleetKeys(fleet);
   const [first, end] = [`${fleet}.`, `${fleet}0`];
   return [
@@ -140,7 +140,7 @@ function rightsOfVersion12(fleet: string): KeyRight[] {
   ];
 }
 
-const receipts = { base64: btoa('\xfflockstep/') };
+const receiptsPrefix = { base64: btoa('\xfflockstep/') };
 
 async function addRole(auth: Auth, role: string, call: CallOptions): Promise<void> {
   await auth.addRole(role, call).catch((error: unknown) => {
@@ -149,21 +149,21 @@ async function addRole(auth: Auth, role: string, call: CallOptions): Promise<voi
 }
 
 /** Gives a role exactly these permissions. */
-async function setRights(
+async function setPermissions(
   auth: Auth,
   role: string,
-  rights: readonly KeyRight[],
+  permissions: readonly KeyPermission[],
   call: CallOptions,
 ): Promise<void> {
   await addRole(auth, role, call);
   const existing = await auth.permissionsOf(role, call);
-  for (const right of rights) {
+  for (const right of permissions) {
     const { permission, ...range } = right;
     const has = existing.some((one) => one.permission === permission && isSameRange(one, right));
     if (!has) await auth.grantPermission(role, permission, range, call);
   }
   for (const one of existing) {
-    if (rights.some((right) => isSameRange(one, right))) continue;
+    if (permissions.some((right) => isSameRange(one, right))) continue;
     const rangeEnd = one.rangeEnd && bytesOf(one.rangeEnd);
     await auth.revokePermission(role, { key: bytesOf(one.key), rangeEnd }, call);
   }
@@ -171,7 +171,7 @@ async function setRights(
 
 type Range = Pick<Permission, 'key' | 'rangeEnd'>;
 
-function isSameRange(a: Range, b: Pick<KeyRight, 'key' | 'rangeEnd'>): boolean {
+function isSameRange(a: Range, b: Pick<KeyPermission, 'key' | 'rangeEnd'>): boolean {
   return a.key === b.key && a.rangeEnd === b.rangeEnd;
 }
 
@@ -181,7 +181,7 @@ function bytesOf(wire: Permission['key']): Bytes {
 }
 
 /** Permission to read or write a key, or the range [key, rangeEnd). */
-export interface KeyRight {
+export interface KeyPermission {
   readonly permission: 'read' | 'write';
   readonly key: string;
   readonly rangeEnd?: string | undefined;
@@ -196,29 +196,29 @@ export interface AgentScope {
 }
 
 /** Returns the permissions that a single host's agent needs if another process grants the slots. */
-function agentRights(keys: FleetKeys, { host, groups, checks }: AgentScope): readonly KeyRight[] {
+function agentPermissions(keys: FleetKeys, { host, groups, checks }: AgentScope): readonly KeyPermission[] {
   const checked = checks
     .filter((check) => check.startsWith(keyCheck))
     .map((check) => check.slice(keyCheck.length).replaceAll('{id}', host));
   const written = [keys.host(host), keys.alive(host), keys.now(host), keys.fleetPace];
   return [
-    below('read', keys.root),
+    onPrefix('read', keys.root),
     ...[...new Set(checked)].map((key) => ({ permission: 'read', key }) as const),
     ...[...written, ...groups.map((group) => keys.pace(group))].map(
       (key) => ({ permission: 'write', key }) as const,
     ),
-    ...groups.map((group) => below('write', keys.failures(group))),
-    below('write', keys.history),
+    ...groups.map((group) => onPrefix('write', keys.failures(group))),
+    onPrefix('write', keys.history),
   ];
 }
 
 const keyCheck = 'key:';
 
 /** @param prefix must end with an ASCII character. */
-function below<Kind extends Permission['permission']>(
+function onPrefix<Kind extends Permission['permission']>(
   permission: Kind,
   prefix: string,
-): Omit<KeyRight, 'permission'> & { readonly permission: Kind } {
+): Omit<KeyPermission, 'permission'> & { readonly permission: Kind } {
   const next = String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1);
   return { permission, key: prefix, rangeEnd: prefix.slice(0, -1) + next };
 }

@@ -1,8 +1,8 @@
 import { type Client, compare, op } from '@lockstep/client';
-import { type Alert, alertsIn, isAnnounced, longWaits } from '../policy/alerts.ts';
+import { type Alert, alertsIn, isAnnounced, longWaitAlerts } from '../policy/alerts.ts';
 import type { Fleet } from '../policy/fleet.ts';
 import { type Incident, incidentsIn } from '../policy/incidents.ts';
-import { type Findings, findingsIn, fleetProblems } from '../policy/problems.ts';
+import { type GroupDiagnosis, diagnoseGroups, fleetProblems } from '../policy/problems.ts';
 import { problemText, routineMsMax } from '../policy/problems-of-host.ts';
 import type { HistoryEntry } from '../policy/records/records.ts';
 import { policyDefaults } from '../policy/records/settings.ts';
@@ -15,22 +15,22 @@ const checkEveryMs = 10_000;
  * A recovered host counts as down for the soak period, so a stalled rollout is reported only after
  * this much extra time.
  */
-const patienceMs = 30_000;
+const graceMs = 30_000;
 
 /** Adds a history row for each new alert, so that webhooks send it. */
-export class AlertRows {
+export class AlertRecorder {
   readonly #client: Client;
   readonly #quota = new AlertQuota();
   #written = new Set<string>();
   #checkedAt = 0;
   /** When this coordinator first saw each rollout stalled, by group and kind of wait reason. */
-  #stillSince: ReadonlyMap<string, number> = new Map();
+  #stalledSince: ReadonlyMap<string, number> = new Map();
   /** When this coordinator first saw each host down, by ID. */
   #absentSince: ReadonlyMap<string, number> = new Map();
   /**
    * The groups that have been able to make progress at some point since this coordinator started.
    */
-  readonly #hasMoved = new Set<string>();
+  readonly #hasProgressed = new Set<string>();
   /** When {@link write} must be called again if no record changes. */
   dueAt = Number.POSITIVE_INFINITY;
 
@@ -45,14 +45,14 @@ export class AlertRows {
     if (now < this.dueAt && now >= this.#checkedAt) return 0;
     this.#checkedAt = now;
     this.dueAt = Number.POSITIVE_INFINITY;
-    const all = findingsIn(fleet, what);
+    const all = diagnoseGroups(fleet, what);
     const ofFleet = fleetProblems(fleet, what);
     const incidents = incidentsIn(fleet, ofFleet, all);
     const alerts = [
       ...alertsIn(ofFleet, all, incidents),
       ...this.#standstills(all, incidents, now),
       ...this.#absences(fleet, incidents, now),
-      ...all.flatMap((found) => longWaits(fleet, found, what)),
+      ...all.flatMap((found) => longWaitAlerts(fleet, found, what)),
     ];
     const current = new Map(alerts.map((alert) => [keyOf(fleet, alert), alert]));
     this.#written = new Set([...this.#written].filter((key) => current.has(key)));
@@ -97,7 +97,7 @@ export class AlertRows {
    * Also reports a stall that doesn't need an operator yet, such as one caused by a restarting
    * agent, if it lasts too long.
    */
-  #standstills(all: readonly Findings[], incidents: readonly Incident[], now: number): Alert[] {
+  #standstills(all: readonly GroupDiagnosis[], incidents: readonly Incident[], now: number): Alert[] {
     const announced = new Set(
       incidents
         .filter(isAnnounced)
@@ -105,7 +105,7 @@ export class AlertRows {
         .flatMap((one) => (one.of === 'group' ? [JSON.stringify([one.group, one.block])] : [])),
     );
     const alerts: Alert[] = [];
-    const stillSince = new Map<string, number>();
+    const stalledSince = new Map<string, number>();
     for (const { group, ofGroup } of all) {
       const standstills = ofGroup.filter(
         ({ kind, block, isRoutine }) =>
@@ -113,24 +113,24 @@ export class AlertRows {
           !isRoutine &&
           !announced.has(JSON.stringify([group.name, block])),
       );
-      if (standstills.length === 0) this.#hasMoved.add(group.name);
+      if (standstills.length === 0) this.#hasProgressed.add(group.name);
       for (const { host, name, block, why, since: began = 0 } of standstills) {
         const cause = JSON.stringify([group.name, block]);
-        const seenAt = this.#stillSince.get(cause) ?? now;
-        stillSince.set(cause, seenAt);
-        const dueAt = seenAt + (group.policy?.soakMs ?? policyDefaults.soakMs) + patienceMs;
+        const seenAt = this.#stalledSince.get(cause) ?? now;
+        stalledSince.set(cause, seenAt);
+        const dueAt = seenAt + (group.policy?.soakMs ?? policyDefaults.soakMs) + graceMs;
         if (now < dueAt) {
           this.dueAt = Math.min(this.dueAt, dueAt);
           continue;
         }
         // If the stall predates this coordinator, use the time from the records so that its
         // successor derives the same key.
-        const since = this.#hasMoved.has(group.name) ? seenAt : began;
+        const since = this.#hasProgressed.has(group.name) ? seenAt : began;
         const about = { group: group.name, host, name, since, reason: why };
         alerts.push({ kind: 'stands still', subject: cause, ...about });
       }
     }
-    this.#stillSince = stillSince;
+    this.#stalledSince = stalledSince;
     return alerts;
   }
 }

@@ -23,18 +23,18 @@ const candidatesMax = 5;
 /** Beyond this many candidates, which happens with agents before 1.1, their records aren't read. */
 const readMax = 20;
 /** How often, on average, a process that isn't a candidate checks for an opening. */
-const lookMs = 60_000;
+const pollMs = 60_000;
 const retryMs = 1_000;
 
 /** Resolves when this process may become a candidate, or the signal aborts. @throws ClosedError */
-export async function waitForRoom(
+export async function waitToCampaign(
   client: Client,
   name: string,
   { priority, signal }: { readonly priority: number; readonly signal: AbortSignal },
 ): Promise<void> {
   const { clock } = client;
   for (let losses = 0; !signal.aborted; ) {
-    let waitMs = lookMs;
+    let waitMs = pollMs;
     try {
       const admissionKey = `${name}.door`;
       const reads = [
@@ -43,7 +43,7 @@ export async function waitForRoom(
       ] as const;
       const { results } = await client.txn({ success: reads, failure: reads }, { signal });
       const [{ kv }, { count }] = results;
-      if (await hasRoom(client, name, { count, priority, signal })) {
+      if (await needsCandidate(client, name, { count, priority, signal })) {
         // If several processes see the same opening, only one takes it.
         const isFirst = compare.modRevision(admissionKey, '=', kv?.modRevision ?? 0);
         const reply = await client.txn(
@@ -51,7 +51,7 @@ export async function waitForRoom(
           { signal },
         );
         if (reply.succeeded) return;
-        waitMs = backoffMs(losses++, retryMs, lookMs);
+        waitMs = backoffMs(losses++, retryMs, pollMs);
       }
     } catch (error) {
       if (signal.aborted) return;
@@ -64,7 +64,7 @@ export async function waitForRoom(
   }
 }
 
-async function hasRoom(
+async function needsCandidate(
   client: Client,
   name: string,
   what: { readonly count: number; readonly priority: number; readonly signal: AbortSignal },
@@ -76,17 +76,17 @@ async function hasRoom(
   return candidates.filter((other) => other.priority >= priority).length < candidatesMax;
 }
 
-const successorLookMs = 10_000;
+const successorPollMs = 10_000;
 
 /** Resolves when a candidate has a higher priority, or the signal aborts. */
-export async function waitForBetter(
+export async function waitForSuccessor(
   client: Client,
   name: string,
   { priority, signal }: { readonly priority: number; readonly signal: AbortSignal },
 ): Promise<void> {
   const election = new Election(client, name);
   while (!signal.aborted) {
-    await pause(client.clock, successorLookMs, signal);
+    await pause(client.clock, successorPollMs, signal);
     // If the store does not answer, the term ends anyway.
     const candidates = await election.candidates({ signal }).catch(() => []);
     if (candidates.some((other) => other.priority > priority)) return;

@@ -1,7 +1,7 @@
 import { type CallOptions, op } from '@lockstep/client';
 import type { Fleet } from '../policy/fleet.ts';
 import type { UnmetCondition } from '../policy/records/records.ts';
-import { givenReason } from '../policy/records/records.ts';
+import { reasonOrDefault } from '../policy/records/records.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 
 /** Returns the reason a condition is not met, or undefined if all are met. */
@@ -61,7 +61,7 @@ export class Conditions {
     const results = await Promise.all(
       [...new Set(wanted.flatMap(([, conditions]) => conditions))].map(async (condition) => {
         const why = await this.#check([condition], signal);
-        return why === undefined ? [] : [{ condition, why: givenReason(why) }];
+        return why === undefined ? [] : [{ condition, why: reasonOrDefault(why) }];
       }),
     );
     signal.throwIfAborted();
@@ -82,7 +82,7 @@ export class Conditions {
     const why = await this.#check(conditions, call.signal);
     call.signal.throwIfAborted();
     if (why !== undefined) {
-      const record: UnmetCondition = { at: clock.now(), why: givenReason(why).slice(0, 500) };
+      const record: UnmetCondition = { at: clock.now(), why: reasonOrDefault(why).slice(0, 500) };
       const { header } = await client.txn({ success: [op.put(key, JSON.stringify(record))] }, call);
       return header.revision;
     }

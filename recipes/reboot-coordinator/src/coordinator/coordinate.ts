@@ -4,7 +4,7 @@ import { Election, type ElectionCandidate } from '@lockstep/election';
 import { FleetKeys } from '../policy/records/keys.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
-import { versionPriority, waitForBetter, waitForRoom } from './candidates.ts';
+import { versionPriority, waitForSuccessor, waitToCampaign } from './candidates.ts';
 import { Coordinator, type CoordinatorOptions } from './coordinator.ts';
 import { type ElectedOptions, whileElected } from './elected.ts';
 
@@ -46,17 +46,17 @@ export async function coordinate(client: Client, options: CoordinateOptions): Pr
     const metadata = { ...rules, ...(error === undefined ? {} : { [clockErrorKey]: error }) };
     let sending: Promise<void> | undefined;
     try {
-      await waitForRoom(client, name, own);
+      await waitToCampaign(client, name, own);
       sending = messenger?.run(until);
       sending?.catch(() => over.abort());
       await whileElected(client, name, { ...options, ...own, metadata }, async (term) => {
         const ended = new LinkedController(term);
         const { signal } = ended;
-        const givingWay = waitForBetter(client, name, { ...own, signal }).then(() => {
+        const resigning = waitForSuccessor(client, name, { ...own, signal }).then(() => {
           if (!signal.aborted) over.abort();
         });
         await new Coordinator(client, options).run(term).finally(() => ended.abort());
-        await givingWay;
+        await resigning;
       });
     } finally {
       over.abort();
@@ -75,17 +75,17 @@ const rules = { rules: '1', level: '4' };
 /** The level of version 1.2, the first in which a group can be its own canary. */
 const ownCanaryLevel = 3;
 
-function isEarlier({ metadata }: ElectionCandidate, level = Number(rules.level)): boolean {
+function isOutdated({ metadata }: ElectionCandidate, level = Number(rules.level)): boolean {
   return Number(metadata.level ?? 0) < level;
 }
 
 /** Returns the names of the candidates that run a version before 1.2. @throws any client error. */
-export async function earlierCandidates(
+export async function outdatedCandidates(
   { client, keys }: Pick<FleetStore, 'client' | 'keys'>,
   call: CallOptions,
 ): Promise<string[]> {
   const candidates = await new Election(client, keys.coordinator).candidates(call);
-  return candidates.filter((one) => isEarlier(one, ownCanaryLevel)).map(({ identity }) => identity);
+  return candidates.filter((one) => isOutdated(one, ownCanaryLevel)).map(({ identity }) => identity);
 }
 
 export interface Coordination {
@@ -115,7 +115,7 @@ export async function readCoordination(
     };
     const leader = candidates.find(({ inOffice }) => inOffice);
     const error = leader && errorOf(leader);
-    const isOld = leader !== undefined && isEarlier(leader);
+    const isOld = leader !== undefined && isOutdated(leader);
     const old = `the coordinator on ${leader?.identity} is running an older version, so newer settings, requests and rules have no effect until you restart its lockstep-reboot-agent or "lockstep reboot serve"`;
     // A program may run a Coordinator without an election, probably with the same clock as this process.
     const fault =
@@ -126,7 +126,7 @@ export async function readCoordination(
       warnings: [
         ...candidates.map(errorOf),
         isOld ? old : undefined,
-        await fullStore(client, call),
+        await storeFullWarning(client, call),
       ].filter((text) => text !== undefined),
     };
   } catch (error) {
@@ -135,7 +135,7 @@ export async function readCoordination(
   }
 }
 
-export async function fullStore(client: Client, call: CallOptions): Promise<string | undefined> {
+export async function storeFullWarning(client: Client, call: CallOptions): Promise<string | undefined> {
   // This is only a hint, and some users lack permission to read alarms.
   const { alarms = [] } = await new Maintenance(client).alarms(call).catch(() => ({ alarms: [] }));
   if (!alarms.some(({ alarm }) => alarm === 'nospace')) return undefined;

@@ -11,25 +11,25 @@ import { removalTimeOf } from '../policy/departure.ts';
 import type { Fleet } from '../policy/fleet.ts';
 import type { FleetHost } from '../policy/fleet-host.ts';
 import { FleetKeys } from '../policy/records/keys.ts';
-import { isHolding, slotOf } from '../policy/records/phases.ts';
+import { holdsSlot, slotOf } from '../policy/records/phases.ts';
 import { policyDefaults } from '../policy/records/settings.ts';
 import type { Circumstances } from '../policy/rules/circumstances.ts';
 import { decide } from '../policy/rules/decision.ts';
-import { type Due, dueOf } from '../policy/steps/deadlines.ts';
+import { type ExpiredSlot, expiredSlots } from '../policy/steps/deadlines.ts';
 import { ChangeSignal } from '../store/change-signal.ts';
-import { troubleText } from '../store/errors.ts';
+import { retryErrorText } from '../store/errors.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import { FleetFeed } from '../store/fleet-feed.ts';
 import { FleetStore } from '../store/fleet-store.ts';
 import { trimHistory } from '../store/history.ts';
-import { asksForMember, MemberHealth, memberCheckMs } from '../store/member-health.ts';
-import { AlertRows } from './alert-rows.ts';
+import { isMemberWaiting, MemberHealth, memberCheckMs } from '../store/member-health.ts';
+import { AlertRecorder } from './alert-rows.ts';
 import type { ConditionCheck } from './conditions.ts';
 import { removeHost } from './remove-host.ts';
-import { StoreMark } from './store-mark.ts';
-import { Decisions } from './write-decisions.ts';
+import { RestoreGuard } from './store-mark.ts';
+import { DecisionWriter } from './write-decisions.ts';
 import { PassRecorder } from './write-passes.ts';
-import { writeStop } from './write-stops.ts';
+import { writeBlockOrHalt } from './write-stops.ts';
 
 export interface CoordinatorOptions {
   /** The fleet's name in the store. Default `reboot`. */
@@ -73,9 +73,9 @@ export class Coordinator {
   readonly #clock: FleetClock;
   readonly #keys: FleetKeys;
   readonly #members: MemberHealth;
-  readonly #alerts: AlertRows;
-  readonly #mark: StoreMark;
-  readonly #decisions: Decisions;
+  readonly #alerts: AlertRecorder;
+  readonly #restoreGuard: RestoreGuard;
+  readonly #decisions: DecisionWriter;
   readonly #passes: PassRecorder;
   readonly #historyMax: number;
   readonly #onTrouble: (message: string, error?: unknown) => void;
@@ -96,9 +96,9 @@ export class Coordinator {
     this.#store = new FleetStore(client, this.#keys, this.#clock);
     this.#feed = new FleetFeed(client, this.#keys);
     this.#members = new MemberHealth(client);
-    this.#alerts = new AlertRows(client);
-    this.#mark = new StoreMark(this.#store);
-    this.#decisions = new Decisions(this.#store, options.checkConditions);
+    this.#alerts = new AlertRecorder(client);
+    this.#restoreGuard = new RestoreGuard(this.#store);
+    this.#decisions = new DecisionWriter(this.#store, options.checkConditions);
     this.#passes = new PassRecorder(this.#store);
     this.#historyMax = historyMax;
     this.#onTrouble = onTrouble;
@@ -127,7 +127,7 @@ export class Coordinator {
       .follow(
         () => this.#changes.notify(),
         until,
-        (error) => this.#onTrouble(troubleText(error), error),
+        (error) => this.#onTrouble(retryErrorText(error), error),
       )
       .catch((error: unknown) => {
         if (!until.aborted) failure = { error };
@@ -152,7 +152,7 @@ export class Coordinator {
     } catch (error) {
       if (until.aborted) return;
       if (!(error instanceof LockstepError)) throw error;
-      this.#onTrouble(troubleText(error), error);
+      this.#onTrouble(retryErrorText(error), error);
       await pause(this.#client.clock, retryMs, until);
     }
   }
@@ -163,23 +163,23 @@ export class Coordinator {
     if (revision === 0 || revision < this.#writtenRevision) return checkMsMax;
     if (this.#clock.fault !== undefined) await this.#clock.sync({ signal }).catch(() => {});
     if (!this.#clock.isKnown) return retryMs;
-    const markedAt = await this.#mark.check({ signal });
-    if (markedAt !== undefined) return this.#goOnAt(markedAt);
+    const markedAt = await this.#restoreGuard.check({ signal });
+    if (markedAt !== undefined) return this.#continueAt(markedAt);
     await this.#members.faultFor(fleet, signal);
-    const checkMs = asksForMember(fleet) ? memberCheckMs : checkMsMax;
+    const checkMs = isMemberWaiting(fleet) ? memberCheckMs : checkMsMax;
     const { now } = this.circumstances;
     // Ignore deadlines while the clocks disagree: a wrong clock would make all hosts overdue and open every breaker.
-    const due = this.#clock.fault === undefined ? dueOf(fleet, now) : { now: [], next: undefined };
+    const due = this.#clock.fault === undefined ? expiredSlots(fleet, now) : { now: [], next: undefined };
     if (due.now.length > 0) {
       for (const one of due.now) await this.#expire(one, revision, signal);
       return 0;
     }
-    const ends = this.#clock.fault === undefined ? await this.#endTimes(fleet, now, signal) : [];
+    const ends = this.#clock.fault === undefined ? await this.#removeExpired(fleet, now, signal) : [];
     const seen = { fleet, revision, signal };
-    const stoppedAt = await writeStop(this.#store, seen, { signal });
-    if (stoppedAt !== undefined) return this.#goOnAt(stoppedAt);
-    const judgedAt = await this.#decisions.judge(this.circumstances, seen);
-    if (judgedAt !== undefined) return this.#goOnAt(judgedAt);
+    const blockedAt = await writeBlockOrHalt(this.#store, seen, { signal });
+    if (blockedAt !== undefined) return this.#continueAt(blockedAt);
+    const recheckedAt = await this.#decisions.judge(this.circumstances, seen);
+    if (recheckedAt !== undefined) return this.#continueAt(recheckedAt);
     const decision = decide(fleet, this.circumstances);
     // Record passes first, because a host with a slot no longer counts as evidence for its last
     // update.
@@ -188,12 +188,12 @@ export class Coordinator {
       (decision.grants.length > 0 || now >= this.#passes.dueAt)
     ) {
       const recordedAt = await this.#passes.write(fleet, this.circumstances.now, { signal });
-      if (recordedAt !== undefined) return this.#goOnAt(recordedAt);
+      if (recordedAt !== undefined) return this.#continueAt(recordedAt);
     }
     const grantedAt = await this.#decisions.grant(decision.grants, seen);
     if (grantedAt !== undefined) {
       this.#entriesSinceTrim += decision.grants.length;
-      return this.#goOnAt(grantedAt);
+      return this.#continueAt(grantedAt);
     }
     this.#entriesSinceTrim += await this.#alerts.write(fleet, this.circumstances, signal);
     if (this.#entriesSinceTrim >= trimEvery || now - this.#trimmedAt >= trimMsMax) {
@@ -216,21 +216,21 @@ export class Coordinator {
    * Removes expired pauses, expired operator requests and departed hosts. @returns when the next
    * ones are due.
    */
-  async #endTimes(fleet: Fleet, now: number, signal: AbortSignal): Promise<(number | undefined)[]> {
+  async #removeExpired(fleet: Fleet, now: number, signal: AbortSignal): Promise<(number | undefined)[]> {
     return [
-      await endOrders(this.#store, { fleet, now }, { signal }),
+      await expirePausesAndRequests(this.#store, { fleet, now }, { signal }),
       await removeDepartedHosts(this.#store, { fleet, now }, { signal }),
     ];
   }
 
-  async #expire({ host, step }: Due, seen: number, signal: AbortSignal): Promise<void> {
+  async #expire({ host, step }: ExpiredSlot, seen: number, signal: AbortSignal): Promise<void> {
     const outcome = await this.#store.writeAsCoordinator(host, () => step, { signal });
     this.#entriesSinceTrim++;
     this.#setWrittenRevision(outcome.isWritten ? outcome.revision : seen + 1);
   }
 
   /** @returns the time until the next step, which waits for this revision. */
-  #goOnAt(revision: number): number {
+  #continueAt(revision: number): number {
     this.#setWrittenRevision(revision);
     return 0;
   }
@@ -269,7 +269,7 @@ async function removeDepartedHosts(
     if (afterMs === undefined) continue;
     const { lostAt, via } = host.record;
     const isLost = via === 'agent' && host.alive === undefined;
-    if (!isLost || isHolding(host.phase)) {
+    if (!isLost || holdsSlot(host.phase)) {
       // A 0.1.0 agent doesn't clear `lostAt` when it reconnects.
       if (lostAt !== undefined) losses.set(host, undefined);
       continue;
@@ -291,7 +291,7 @@ async function removeDepartedHosts(
 }
 
 /** Deletes expired pauses and manual reboot requests. @returns when the next one expires. */
-async function endOrders(
+async function expirePausesAndRequests(
   store: FleetStore,
   { fleet, now }: { readonly fleet: Fleet; readonly now: number },
   call: CallOptions,

@@ -1,7 +1,7 @@
 import { type Client, DeniedError, pause, UnauthenticatedError } from '@lockstep/client';
 import { backoffMs, LinkedController } from '@lockstep/client/internal';
 import { Election, type Term } from '@lockstep/election';
-import { troubleText } from '../store/errors.ts';
+import { retryErrorText } from '../store/errors.ts';
 
 export interface ElectedOptions {
   readonly signal: AbortSignal;
@@ -18,7 +18,7 @@ export interface ElectedOptions {
 }
 
 const retryMs = 2_000;
-const rightsCheckMs = 20_000;
+const permissionsCheckMs = 20_000;
 /**
  * Each attempt creates a lease, and every host in the fleet may be missing the same permissions.
  */
@@ -39,7 +39,7 @@ export async function whileElected(
   const { signal, identity = '', priority = 0, metadata = {}, onTrouble } = options;
   const election = new Election(client, name, { identity, priority, metadata });
   const onError = (error: unknown): void =>
-    onTrouble?.(error instanceof Error ? troubleText(error) : String(error), error);
+    onTrouble?.(error instanceof Error ? retryErrorText(error) : String(error), error);
   for (let refusals = 0; ; refusals++) {
     try {
       await election.run((term) => lead(term, signal, run), {
@@ -49,7 +49,7 @@ export async function whileElected(
       return;
     } catch (error) {
       if (signal.aborted) return;
-      if (!isRefusal(error)) throw error;
+      if (!isAuthError(error)) throw error;
       onError(error);
       await pause(client.clock, backoffMs(refusals, retryMs, retryMsMax), signal);
     }
@@ -69,18 +69,18 @@ async function lead(
   const { client } = term.session;
   const over = new AbortController();
   const until = new LinkedController(term.lost, signal, over.signal).signal;
-  const checkRights = async (): Promise<void> => {
+  const checkPermissions = async (): Promise<void> => {
     while (!until.aborted) {
-      await pause(client.clock, rightsCheckMs, until);
+      await pause(client.clock, permissionsCheckMs, until);
       await client.get(term.key, { signal: until }).catch((error: unknown) => {
-        if (isRefusal(error)) over.abort(error);
+        if (isAuthError(error)) over.abort(error);
       });
     }
   };
-  await Promise.all([run(until).finally(() => over.abort()), checkRights()]);
-  if (isRefusal(over.signal.reason)) throw over.signal.reason;
+  await Promise.all([run(until).finally(() => over.abort()), checkPermissions()]);
+  if (isAuthError(over.signal.reason)) throw over.signal.reason;
 }
 
-export function isRefusal(error: unknown): boolean {
+export function isAuthError(error: unknown): boolean {
   return error instanceof DeniedError || error instanceof UnauthenticatedError;
 }

@@ -41,7 +41,7 @@ export function importHolders(
   what: Import,
   call: CallOptions = {},
 ): Promise<ImportOutcome> {
-  return inBatches(what, (holders) => importSome(store, { ...what, holders }, call));
+  return inBatches(what, (holders) => importBatch(store, { ...what, holders }, call));
 }
 
 /** Returns the result that {@link importHolders} would have, without writing anything. @throws the same errors. */
@@ -111,7 +111,7 @@ async function planImport(
   };
 }
 
-async function importSome(
+async function importBatch(
   store: FleetStore,
   what: Import,
   call: CallOptions,

@@ -3,7 +3,7 @@ import { invalid } from '@lockstep/client/internal';
 import { unknownGroupText } from '../description/group.ts';
 import { Fleet } from '../policy/fleet.ts';
 import { FleetKeys } from '../policy/records/keys.ts';
-import { isHolding } from '../policy/records/phases.ts';
+import { holdsSlot } from '../policy/records/phases.ts';
 import type { HistoryEntry, RefusedMachine } from '../policy/records/records.ts';
 import { type FleetPolicy, type GroupPolicy, policyDefaults } from '../policy/records/settings.ts';
 import { readFleet } from '../policy/records/stored-policies.ts';
@@ -18,7 +18,7 @@ import {
   rethrowAsInvalid,
 } from '../store/fleet-store.ts';
 import { followHistory, type HistoryOptions, readHistory } from '../store/history.ts';
-import { asksForMember, memberFaultOf } from '../store/member-health.ts';
+import { isMemberWaiting, memberFaultOf } from '../store/member-health.ts';
 import { checkedGroup, checkedId } from '../store/names.ts';
 import { maskedUrl, readWebhooks, writeWebhooks } from '../store/webhooks.ts';
 import { readCoordination } from './coordinate.ts';
@@ -31,9 +31,9 @@ import {
 import { type ObserveOptions, observeFleet } from './observe-fleet.ts';
 import {
   type ConfirmOptions,
-  checkLength,
+  checkDuration,
   type NowOptions,
-  Orders,
+  OperatorActions,
   type PauseOptions,
   type Scope,
 } from './orders.ts';
@@ -46,7 +46,7 @@ import {
 } from './policies.ts';
 import { type HostPreview, previewHost } from './preview.ts';
 import { removeHost, unknownHost } from './remove-host.ts';
-import type { FleetAt } from './write-stops.ts';
+import type { FleetSnapshot } from './write-stops.ts';
 
 export interface OperatorOptions {
   /** The fleet's name in the store. Default `reboot`. */
@@ -65,7 +65,7 @@ export class Operator {
   readonly #clock: FleetClock;
   readonly #store: FleetStore;
   readonly #by: string;
-  readonly #orders: Orders;
+  readonly #actions: OperatorActions;
   readonly #policies: Policies;
 
   constructor(client: Client, { fleet, by }: OperatorOptions) {
@@ -74,7 +74,7 @@ export class Operator {
     this.#clock = new FleetClock(client);
     this.#store = new FleetStore(client, this.#keys, this.#clock);
     this.#by = by;
-    this.#orders = new Orders(this.#store, by, (call) => this.#readAt(call));
+    this.#actions = new OperatorActions(this.#store, by, (call) => this.#readAt(call));
     this.#policies = new Policies(this.#store, by, (call) => this.#readAll(call));
   }
 
@@ -101,8 +101,8 @@ export class Operator {
     await this.#sync(call);
     const fleet = await this.#read(call);
     const { member } = what.facts;
-    const surroundings = await this.#surroundings(member !== undefined, call);
-    return previewHost(fleet, what, surroundings.what);
+    const context = await this.#readContext(member !== undefined, call);
+    return previewHost(fleet, what, context.what);
   }
 
   /** An alias for {@link preview}, kept from 0.1.0. */
@@ -144,7 +144,7 @@ export class Operator {
    */
   async openGroup(name: string, reason: string, options: OpenOptions = {}): Promise<void> {
     const { forMs = policyDefaults.ignoresWindowsForMs, ...call } = options;
-    checkLength(forMs);
+    checkDuration(forMs);
     if (reason.trim() === '')
       throw invalid('rebooting outside the maintenance windows requires a reason');
     await this.#sync(call);
@@ -213,7 +213,7 @@ export class Operator {
    */
   async pause(scope: Scope, reason = '', options: PauseOptions = {}): Promise<void> {
     await this.#sync(options);
-    await this.#orders.pause(scope, reason, options);
+    await this.#actions.pause(scope, reason, options);
   }
 
   /**
@@ -224,7 +224,7 @@ export class Operator {
    */
   async resume(scope: Scope, reason = '', call: CallOptions = {}): Promise<void> {
     await this.#sync(call);
-    await this.#orders.resume(scope, reason, call);
+    await this.#actions.resume(scope, reason, call);
   }
 
   /**
@@ -234,7 +234,7 @@ export class Operator {
    */
   async now(host: string, reason = '', options: NowOptions = {}): Promise<void> {
     await this.#sync(options);
-    await this.#orders.now(host, reason, options);
+    await this.#actions.now(host, reason, options);
   }
 
   /**
@@ -248,14 +248,14 @@ export class Operator {
     await this.#sync(call);
     const { policy, hosts } = (await this.#read(call)).group(group);
     const ids = [...hosts.values()]
-      .filter(({ record, phase }) => record.via === 'agent' && !isHolding(phase))
+      .filter(({ record, phase }) => record.via === 'agent' && !holdsSlot(phase))
       .map(({ record }) => record.id);
     if (policy !== undefined && ids.length === 0) {
       throw invalid(
         `group ${group} has no hosts to reboot: a host must run an agent and not already hold a slot`,
       );
     }
-    await this.#orders.nowInGroup(group, ids, { ...options, reason });
+    await this.#actions.nowInGroup(group, ids, { ...options, reason });
     return ids;
   }
 
@@ -265,7 +265,7 @@ export class Operator {
    */
   async release(host: string, reason: string, call: CallOptions = {}): Promise<void> {
     await this.#sync(call);
-    await this.#orders.release(host, reason, call);
+    await this.#actions.release(host, reason, call);
   }
 
   /**
@@ -278,7 +278,7 @@ export class Operator {
    */
   async confirm(host: string, reason = '', options: ConfirmOptions = {}): Promise<RefusedMachine> {
     await this.#sync(options);
-    return this.#orders.confirm(host, reason, options);
+    return this.#actions.confirm(host, reason, options);
   }
 
   /**
@@ -354,17 +354,17 @@ export class Operator {
   async #readAll(call: CallOptions): Promise<CurrentFleet> {
     await this.#sync(call);
     const fleet = await this.#read(call);
-    return { fleet, ...(await this.#surroundings(asksForMember(fleet), call)) };
+    return { fleet, ...(await this.#readContext(isMemberWaiting(fleet), call)) };
   }
 
-  async #surroundings(hasMember: boolean, call: CallOptions): Promise<Omit<CurrentFleet, 'fleet'>> {
+  async #readContext(hasMember: boolean, call: CallOptions): Promise<Omit<CurrentFleet, 'fleet'>> {
     const { warnings, clockFault } = await readCoordination(this.#store, call);
     const memberFault = hasMember ? await memberFaultOf(this.#client, call) : undefined;
     return { warnings, what: { now: this.#clock.now(), clockFault, memberFault } };
   }
 
   /** The records include at least this revision. */
-  async #readAt(call: CallOptions): Promise<FleetAt> {
+  async #readAt(call: CallOptions): Promise<FleetSnapshot> {
     const { header } = await this.#client.range(this.#keys.guard, call);
     return { fleet: await this.#read(call), revision: header.revision };
   }

@@ -9,19 +9,19 @@ import {
 import { invalid } from '@lockstep/client/internal';
 import { unknownGroupText } from '../description/group.ts';
 import { ifValid } from '../policy/fault.ts';
-import { isHolding, isPastReboot, redOf, stateOf } from '../policy/records/phases.ts';
+import { holdsSlot, isPastReboot, healthFailureOf, stateOf } from '../policy/records/phases.ts';
 import type { HistoryKind, Order, RefusedMachine } from '../policy/records/records.ts';
 import { policyDefaults } from '../policy/records/settings.ts';
-import { decodeHolds, encodeStop, type Holds } from '../policy/records/stops.ts';
-import { encodeHost, orderedReason } from '../policy/records/stored-host.ts';
-import { readFailure, readOrder, readVersionHold } from '../policy/records/stored-records.ts';
+import { decodeVersionPause, encodeBlock, type PauseAndBlock } from '../policy/records/stops.ts';
+import { encodeHost, manualReason } from '../policy/records/stored-host.ts';
+import { readFailure, readOrder, readVersionPause } from '../policy/records/stored-records.ts';
 import { blame } from '../policy/steps/blame.ts';
-import { confirmed, machineToConfirm } from '../policy/steps/refusals.ts';
-import { forgiven, requested } from '../policy/steps/requests.ts';
-import { released } from '../policy/steps/slots.ts';
+import { confirmMachine, machineToConfirm } from '../policy/steps/refusals.ts';
+import { resumeHost, requestReboot } from '../policy/steps/requests.ts';
+import { releaseSlot } from '../policy/steps/slots.ts';
 import { callOf, type FleetStore, rethrowAsInvalid } from '../store/fleet-store.ts';
 import { unknownHost } from './remove-host.ts';
-import { type FleetAt, forgiving, writeVersionStop } from './write-stops.ts';
+import { type FleetSnapshot, clearFailureOp, writeVersionBlock } from './write-stops.ts';
 
 /** The target of a pause or a resume. */
 export type Scope =
@@ -53,15 +53,15 @@ export interface ConfirmOptions extends CallOptions {
   readonly bootId?: string | undefined;
 }
 
-const ordersAtOnce = 100;
+const requestBatchSize = 100;
 
 /** Writes operator actions. Each is a single transaction that also adds a history row. */
-export class Orders {
+export class OperatorActions {
   readonly #store: FleetStore;
   readonly #by: string;
-  readonly #read: (call: CallOptions) => Promise<FleetAt>;
+  readonly #read: (call: CallOptions) => Promise<FleetSnapshot>;
 
-  constructor(store: FleetStore, by: string, read: (call: CallOptions) => Promise<FleetAt>) {
+  constructor(store: FleetStore, by: string, read: (call: CallOptions) => Promise<FleetSnapshot>) {
     this.#store = store;
     this.#by = by;
     this.#read = read;
@@ -72,7 +72,7 @@ export class Orders {
     reason: string,
     { forMs, onLonger, ...call }: PauseOptions,
   ): Promise<void> {
-    checkLength(forMs);
+    checkDuration(forMs);
     await this.#requireTarget(scope, call);
     const at = this.#store.clock.now();
     const order: Order = {
@@ -84,10 +84,10 @@ export class Orders {
     const key = this.#pauseKey(scope);
     for (;;) {
       const kv = await this.#store.client.get(key, call);
-      const { pause: earlier, stop } = holdsIn(kv?.value, { replacesInvalid: forMs === undefined });
+      const { pause: earlier, stop } = parsePauseRecord(kv?.value, { replacesInvalid: forMs === undefined });
       if (earlier && (earlier.until ?? Infinity) > (order.until ?? Infinity))
         return onLonger?.(earlier);
-      const success = [op.put(key, JSON.stringify(stop ? encodeStop(stop, order) : order))];
+      const success = [op.put(key, JSON.stringify(stop ? encodeBlock(stop, order) : order))];
       const unchanged = [compare.modRevision(key, '=', kv?.modRevision ?? 0)];
       if (await this.#write({ kind: 'paused', scope, reason, success, if: unchanged }, call))
         return;
@@ -104,21 +104,21 @@ export class Orders {
       return this.#resetBreakers(order, scope === 'fleet' ? undefined : scope.group, call);
     }
     if ('version' in scope) {
-      const hasFailures = await this.#forgive(scope.version, call);
+      const hasFailures = await this.#clearVersionFailures(scope.version, call);
       if (!hasFailures && (await client.get(key, call)) === undefined) {
         throw invalid(`version ${JSON.stringify(scope.version)} is neither paused nor blocked`);
       }
       await this.#write(order, call);
       return;
     }
-    const keepsOrder = await this.#isPausedInRollout(scope.host, call);
+    const keepsRequest = await this.#isPausedInRollout(scope.host, call);
     const options = { by: this.#by, ...call };
     await this.#store.change(
       scope.host,
-      ({ host }) => host && forgiven(host, clock.now()),
+      ({ host }) => host && resumeHost(host, clock.now()),
       options,
     );
-    const cancelled = keepsOrder ? [] : [op.delete(keys.now(scope.host))];
+    const cancelled = keepsRequest ? [] : [op.delete(keys.now(scope.host))];
     await this.#write({ ...order, success: [...order.success, ...cancelled] }, call);
   }
 
@@ -127,7 +127,7 @@ export class Orders {
    * versions stay blocked.
    */
   async #resetBreakers(
-    order: OrderToWrite,
+    order: OperatorAction,
     group: string | undefined,
     call: CallOptions,
   ): Promise<void> {
@@ -140,7 +140,7 @@ export class Orders {
     for (;;) {
       const seen = await this.#read(call);
       // Coordinators before 1.2 don't record blocked versions, so do that first.
-      if ((await writeVersionStop(this.#store, seen, call)) !== undefined) continue;
+      if ((await writeVersionBlock(this.#store, seen, call)) !== undefined) continue;
       const isUnchanged = compare.modRevision({ prefix: keys.allFailures }, '<', seen.revision + 1);
       if (await this.#write({ ...order, success, if: [isUnchanged] }, call)) return;
     }
@@ -161,7 +161,7 @@ export class Orders {
    * Removes the version from the failures that count for a breaker, and deletes its other failures.
    * @returns whether there were any.
    */
-  async #forgive(failed: string, call: CallOptions): Promise<boolean> {
+  async #clearVersionFailures(failed: string, call: CallOptions): Promise<boolean> {
     const { client, keys } = this.#store;
     const { fleet } = await this.#read(call);
     let isFound = false;
@@ -171,7 +171,7 @@ export class Orders {
       isFound = true;
       // A failure that has changed in the meantime was deleted by another resume.
       const unchanged = [compare.modRevision(kv.key, '=', kv.modRevision)];
-      await client.txn({ compare: unchanged, success: [forgiving(fleet, kv.key, stored)] }, call);
+      await client.txn({ compare: unchanged, success: [clearFailureOp(fleet, kv.key, stored)] }, call);
     }
     return isFound;
   }
@@ -180,7 +180,7 @@ export class Orders {
     const { ignoresWindows = false, ...others } = options;
     const { forMs = ignoresWindows ? policyDefaults.ignoresWindowsForMs : undefined, ...call } =
       others;
-    checkLength(forMs);
+    checkDuration(forMs);
     if (ignoresWindows && reason.trim() === '') {
       throw invalid('rebooting outside the maintenance windows requires a reason');
     }
@@ -202,13 +202,13 @@ export class Orders {
         at,
         ignoresWindows: ignoresWindows || undefined,
         isForRedHost:
-          (redOf(known.health)?.cause === 'check' && !isHolding(known.phase)) || undefined,
+          (healthFailureOf(known.health)?.cause === 'check' && !holdsSlot(known.phase)) || undefined,
         until: forMs === undefined ? undefined : at + forMs,
       };
       // Request the reboot here, without waiting for the agent's next poll.
       const step =
         known.via === 'agent' && known.phase.kind !== 'waiting'
-          ? requested(known, { reason: orderedReason(order), origin: 'order' }, at)
+          ? requestReboot(known, { reason: manualReason(order), origin: 'order' }, at)
           : undefined;
       const key = keys.host(host);
       isWritten = await this.#write(
@@ -235,7 +235,7 @@ export class Orders {
   ): Promise<void> {
     const { reason, forMs } = options;
     const call = callOf(options);
-    checkLength(forMs);
+    checkDuration(forMs);
     await this.#requireTarget({ group }, call);
     const { client, clock, keys } = this.#store;
     const at = clock.now();
@@ -243,8 +243,8 @@ export class Orders {
     const order: Order = { by: this.#by, reason, at, until, isForGroup: true };
     const about = `reboot every host once${reason === '' ? '' : `: ${reason}`}`;
     await this.#write({ kind: 'ordered', scope: { group }, reason: about, success: [] }, call);
-    for (let from = 0; from < hosts.length; from += ordersAtOnce) {
-      const some = hosts.slice(from, from + ordersAtOnce).map((id) => keys.now(id));
+    for (let from = 0; from < hosts.length; from += requestBatchSize) {
+      const some = hosts.slice(from, from + requestBatchSize).map((id) => keys.now(id));
       const success = (key: string) => [op.put(key, JSON.stringify(order))];
       await Promise.all(
         some.map((key) =>
@@ -266,7 +266,7 @@ export class Orders {
         if (known === undefined) throw unknownHost(host);
         const at = clock.now();
         const failure = blame(known, { kind: 'released', isAlive }, { at, isPaused });
-        return released(known, at, reason, failure);
+        return releaseSlot(known, at, reason, failure);
       },
       { by: this.#by, ...call },
     );
@@ -283,7 +283,7 @@ export class Orders {
       ({ host: known }) => {
         if (known === undefined) throw unknownHost(host);
         machine = machineToConfirm(known, bootId);
-        return confirmed(known, machine, reason);
+        return confirmMachine(known, machine, reason);
       },
       { by: this.#by, ...call },
     );
@@ -292,7 +292,7 @@ export class Orders {
   }
 
   /** @returns whether the action's conditions were met. */
-  async #write(order: OrderToWrite, call: CallOptions): Promise<boolean> {
+  async #write(order: OperatorAction, call: CallOptions): Promise<boolean> {
     const { kind, scope, reason, success, if: conditions = [] } = order;
     const about = scope === 'fleet' ? {} : scope;
     const at = this.#store.clock.now();
@@ -332,7 +332,7 @@ export class Orders {
   }
 }
 
-interface OrderToWrite {
+interface OperatorAction {
   readonly kind: HistoryKind;
   readonly scope: Scope;
   readonly reason: string;
@@ -340,7 +340,7 @@ interface OrderToWrite {
   readonly success: readonly Operation<unknown>[];
 }
 
-export function checkLength(forMs: number | undefined): void {
+export function checkDuration(forMs: number | undefined): void {
   if (forMs !== undefined && !(forMs > 0))
     throw invalid(`forMs is ${forMs}; it must be greater than 0`);
 }
@@ -349,12 +349,12 @@ export function checkLength(forMs: number | undefined): void {
  * @param replacesInvalid whether to treat a corrupt record as missing. That is safe for an
  * indefinite pause, which can't shorten another.
  */
-function holdsIn(
+function parsePauseRecord(
   text: string | undefined,
   { replacesInvalid }: { readonly replacesInvalid: boolean },
-): Partial<Holds> {
+): Partial<PauseAndBlock> {
   try {
-    return text === undefined ? {} : decodeHolds(rethrowAsInvalid(() => readVersionHold(text)));
+    return text === undefined ? {} : decodeVersionPause(rethrowAsInvalid(() => readVersionPause(text)));
   } catch (error) {
     if (replacesInvalid && error instanceof InvalidError) return {};
     throw error;

@@ -16,14 +16,14 @@ import {
   type PastLimits,
   shownPolicy,
 } from '../policy/records/settings.ts';
-import { heldBackForOld, readFleet, readGroup } from '../policy/records/stored-policies.ts';
+import { legacyUnconfirmedLimits, readFleet, readGroup } from '../policy/records/stored-policies.ts';
 import type { Circumstances } from '../policy/rules/circumstances.ts';
 import { decide } from '../policy/rules/decision.ts';
-import { downMax, type Limits, type Raise, raisesBetween } from '../policy/rules/raise.ts';
+import { downMax, type Limits, type LimitIncrease, limitIncreases } from '../policy/rules/raise.ts';
 import { type FleetStatus, statusOf } from '../policy/status.ts';
-import type { Usage } from '../policy/usage.ts';
+import type { SlotUsage } from '../policy/usage.ts';
 import { callOf, type FleetStore, rethrowAsInvalid } from '../store/fleet-store.ts';
-import { earlierCandidates } from './coordinate.ts';
+import { outdatedCandidates } from './coordinate.ts';
 
 /** The fields to change. Setting a field to undefined resets it to its default. */
 export type Change<Policy> = { readonly [name in keyof Policy]?: Policy[name] | undefined };
@@ -49,7 +49,7 @@ export interface OpenOptions extends CallOptions {
 export interface PolicyPreview<Policy> {
   readonly policy: Policy;
   /** The scopes in which more hosts could be down at the same time than before. */
-  readonly raises: readonly Raise[];
+  readonly raises: readonly LimitIncrease[];
   /** Whether the group is undeclared and no host uses it. */
   readonly isNew: boolean;
   readonly status: FleetStatus;
@@ -57,15 +57,15 @@ export interface PolicyPreview<Policy> {
   readonly next: readonly string[];
 }
 
-interface Subject<Policy> {
+interface PolicyEdit<Policy> {
   /** Undefined for the fleet. */
   readonly group?: string | undefined;
   readonly change: Change<Policy>;
   /** Returns the policy before and after the change. */
-  readonly make: (was: string | undefined) => Made<Policy>;
+  readonly make: (was: string | undefined) => EditResult<Policy>;
 }
 
-interface Made<Policy> {
+interface EditResult<Policy> {
   readonly before: Policy | undefined;
   readonly policy: Policy;
 }
@@ -92,11 +92,11 @@ export class Policies {
     change: Change<GroupPolicy>,
     options: PolicyOptions,
   ): Promise<GroupPolicy> {
-    return this.#set(await this.#groupSubject(name, change, callOf(options)), options);
+    return this.#set(await this.#groupEdit(name, change, callOf(options)), options);
   }
 
   setFleet(change: Change<FleetPolicy>, options: PolicyOptions): Promise<FleetPolicy> {
-    return this.#set(fleetSubject(change), options);
+    return this.#set(fleetEdit(change), options);
   }
 
   async previewGroup(
@@ -104,14 +104,14 @@ export class Policies {
     change: Change<GroupPolicy>,
     call: CallOptions,
   ): Promise<PolicyPreview<GroupPolicy>> {
-    return this.#preview(await this.#groupSubject(name, change, call), call);
+    return this.#preview(await this.#groupEdit(name, change, call), call);
   }
 
   previewFleet(
     change: Change<FleetPolicy>,
     call: CallOptions,
   ): Promise<PolicyPreview<FleetPolicy>> {
-    return this.#preview(fleetSubject(change), call);
+    return this.#preview(fleetEdit(change), call);
   }
 
   /**
@@ -146,18 +146,18 @@ export class Policies {
     return group === undefined ? keys.fleet : keys.group(group);
   }
 
-  async #groupSubject(
+  async #groupEdit(
     group: string,
     change: Change<GroupPolicy>,
     call: CallOptions,
-  ): Promise<Subject<GroupPolicy>> {
+  ): Promise<PolicyEdit<GroupPolicy>> {
     if (change.checks?.some((check) => check.startsWith('command:')))
       await this.#requireCommands(group, call);
-    if (change.canary === group) await this.#requireNewProcesses(call);
+    if (change.canary === group) await this.#requireOwnCanarySupport(call);
     else if (change.canary !== undefined) {
       checkCanary(group, change.canary, await this.#store.readPolicies(call));
     }
-    const make = (was: string | undefined): Made<GroupPolicy> => {
+    const make = (was: string | undefined): EditResult<GroupPolicy> => {
       // A change that sets the limit also replaces an invalid policy.
       const read = (): GroupPolicy | undefined => (was === undefined ? undefined : readGroup(was));
       const before = change.limit === undefined ? read() : ifValid(read);
@@ -189,12 +189,12 @@ export class Policies {
    * @throws InvalidError if an older process is running, which would make a group that is its own
    * canary wait forever or not at all.
    */
-  async #requireNewProcesses(call: CallOptions): Promise<void> {
+  async #requireOwnCanarySupport(call: CallOptions): Promise<void> {
     const { fleet } = await this.#read(call);
     const agents = [...fleet.hosts.values()].filter(
       ({ alive }) => alive && alive.knowsTarget === undefined,
     );
-    const [name] = [...(await earlierCandidates(this.#store, call)), ...agents.map(nameOf)];
+    const [name] = [...(await outdatedCandidates(this.#store, call)), ...agents.map(nameOf)];
     if (name === undefined) return;
     throw invalid(
       `a group can only be its own canary if all agents and coordinators run version 1.2 or later; upgrade and restart ${name || 'the coordinator'} first`,
@@ -202,10 +202,10 @@ export class Policies {
   }
 
   async #set<Policy extends FleetPolicy>(
-    { group, change, make }: Subject<Policy>,
+    { group, change, make }: PolicyEdit<Policy>,
     { holdBackMs, ...call }: PolicyOptions,
   ): Promise<Policy> {
-    const about: EntryAbout =
+    const about: HistoryFields =
       group === undefined ? { kind: 'fleet set' } : { kind: 'group set', group };
     const isAboutLimits = ['limit', 'zoneLimit', 'writeOff'].some((name) => name in change);
     // Confirming an unrelated change doesn't confirm the limit.
@@ -227,14 +227,14 @@ export class Policies {
   }
 
   async #preview<Policy extends FleetPolicy>(
-    { group, make }: Subject<Policy>,
+    { group, make }: PolicyEdit<Policy>,
     call: CallOptions,
   ): Promise<PolicyPreview<Policy>> {
     const { fleet, what } = await this.#read(call);
     const key = this.#keyOf(group);
     const kv = await this.#store.client.get(key, call);
     const { before, policy } = rethrowAsInvalid(() => make(kv?.value));
-    const raises = raisesBetween(fleet, group, before, policy);
+    const raises = limitIncreases(fleet, group, before, policy);
     const isNew = group !== undefined && before === undefined && !fleet.groups.has(group);
     fleet.apply(key, JSON.stringify(withField(policy, 'past', undefined)), Number.MAX_SAFE_INTEGER);
     return {
@@ -248,7 +248,7 @@ export class Policies {
 
   async #write<Policy extends FleetPolicy>(
     key: string,
-    about: EntryAbout,
+    about: HistoryFields,
     call: CallOptions,
     make: (was: string | undefined) => Policy,
   ): Promise<Policy> {
@@ -282,13 +282,13 @@ export class Policies {
     const { fleet } = await this.#read(call);
     fleet.apply(this.#keyOf(group), text, Number.MAX_SAFE_INTEGER);
     if (!fleet.group(group).isLimitHeldBack) return text;
-    return JSON.stringify({ ...policy, past: heldBackForOld });
+    return JSON.stringify({ ...policy, past: legacyUnconfirmedLimits });
   }
 }
 
-type EntryAbout = Pick<HistoryEntry, 'kind' | 'group' | 'reason'>;
+type HistoryFields = Pick<HistoryEntry, 'kind' | 'group' | 'reason'>;
 
-function fleetSubject(change: Change<FleetPolicy>): Subject<FleetPolicy> {
+function fleetEdit(change: Change<FleetPolicy>): PolicyEdit<FleetPolicy> {
   return {
     change,
     make: (was) => {
@@ -337,7 +337,7 @@ function pastLimits(
 ): PastLimits | undefined {
   const { before, policy, next, now } = what;
   const isRaisedFrom = (limits: Limits | undefined): boolean =>
-    raisesBetween(fleet, group, limits, policy).some(({ isByMany }) => isByMany);
+    limitIncreases(fleet, group, limits, policy).some(({ isByMany }) => isByMany);
   const { limit, zoneLimit, writeOff, past } = before ?? {};
   if (past === undefined || now >= past.until) {
     if (!isRaisedFrom(before)) return undefined;
@@ -346,7 +346,7 @@ function pastLimits(
   // An earlier increase is still delayed. Another one restarts the delay and keeps the lower
   // limits.
   const unlimited = group === undefined ? Number.POSITIVE_INFINITY : 0;
-  const most = (usage: Usage, limits: Limits): number => downMax(usage, limits, unlimited);
+  const most = (usage: SlotUsage, limits: Limits): number => downMax(usage, limits, unlimited);
   const shared = group === undefined ? fleet.usage : fleet.group(group).usage;
   const isLower = most(shared, { limit, writeOff }) < most(shared, past);
   const [zone = shared] = [...fleet.zones.values()].sort((a, b) => b.hosts - a.hosts);

@@ -4,10 +4,10 @@ import type { RebootRequest } from '../policy/records/records.ts';
 import { decodeHost, encodeHost } from '../policy/records/stored-host.ts';
 import type { Circumstances } from '../policy/rules/circumstances.ts';
 import { type HostStatus, statusOf } from '../policy/status.ts';
-import { checked } from '../policy/steps/health.ts';
-import { type HostFacts, registered } from '../policy/steps/registration.ts';
-import { requested, withPlace } from '../policy/steps/requests.ts';
-import { type Doubt, doubted } from '../policy/steps/unknown-need.ts';
+import { recordCheck } from '../policy/steps/health.ts';
+import { type HostFacts, registerHost } from '../policy/steps/registration.ts';
+import { requestReboot, withPlace } from '../policy/steps/requests.ts';
+import { type PatchIssue, setPatchIssue } from '../policy/steps/unknown-need.ts';
 import { HostRefusedError } from '../store/errors.ts';
 
 export interface HostPreview {
@@ -15,7 +15,7 @@ export interface HostPreview {
   /** The reboot request; undefined if the host does not need a reboot. */
   readonly wish?: Pick<RebootRequest, 'reason' | 'target' | 'targetFault' | 'isLast'> | undefined;
   /** The reason this host cannot reboot yet, if any. */
-  readonly obstacle?: Doubt | undefined;
+  readonly obstacle?: PatchIssue | undefined;
   /** Why the host's checks are failing, if they are. */
   readonly red?: string | undefined;
 }
@@ -34,11 +34,11 @@ export function previewHost(
   // Sorts a new request to the end of the queue.
   const revision = Number.MAX_SAFE_INTEGER;
   try {
-    const joined = registered(host && decodeHost(host.record), facts, what.now);
-    const seen = red === undefined ? joined : checked(joined.host, { cause: 'check', why: red });
-    const known = doubted(seen.host, obstacle, what.now) ?? seen;
+    const joined = registerHost(host && decodeHost(host.record), facts, what.now);
+    const seen = red === undefined ? joined : recordCheck(joined.host, { cause: 'check', why: red });
+    const known = setPatchIssue(seen.host, obstacle, what.now) ?? seen;
     const place = host?.revision ?? revision;
-    const next = wish && requested(known.host, { ...wish, origin: 'source' }, what.now);
+    const next = wish && requestReboot(known.host, { ...wish, origin: 'source' }, what.now);
     const record = encodeHost(
       (next === undefined ? known : withPlace(host?.phase, place, next)).host,
     );

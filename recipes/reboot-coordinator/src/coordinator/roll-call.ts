@@ -9,8 +9,8 @@ import type { Fleet } from '../policy/fleet.ts';
 import type { FleetHost } from '../policy/fleet-host.ts';
 import { decodeHost } from '../policy/records/stored-host.ts';
 import { budgetsOf } from '../policy/rules/limit-blocks.ts';
-import { turnedRed } from '../policy/rules/recheck.ts';
-import { asked } from '../policy/steps/health.ts';
+import { newlyUnhealthy } from '../policy/rules/recheck.ts';
+import { requestRerun } from '../policy/steps/health.ts';
 import { withPlace } from '../policy/steps/requests.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 
@@ -18,14 +18,14 @@ import type { FleetStore } from '../store/fleet-store.ts';
  * Groups, zones and fleets with more hosts are skipped, so that the cost of a reboot doesn't grow
  * with the fleet. Also the number of hosts per transaction.
  */
-const askedMax = 50;
+const rerunHostsMax = 50;
 
 /**
  * Requests a rerun from every host that shares a limit with one of these hosts.
  * @returns the revision of the last write; 0 if there was no host to ask; undefined if a record has
  * changed in the meantime.
  */
-export async function askNeighbours(
+export async function requestReruns(
   store: FleetStore,
   fleet: Fleet,
   hosts: readonly FleetHost[],
@@ -38,13 +38,13 @@ export async function askNeighbours(
     // Hosts without an agent, and agents of 0.1.0, cannot answer.
     if (record === undefined || alive?.session === undefined) return [];
     const host = decodeHost(record);
-    const step = withPlace(host.phase, revision, asked(host, alive.session));
+    const step = withPlace(host.phase, revision, requestRerun(host, alive.session));
     const isUnchanged = compare.modRevision(keys.host(id), '=', revision);
     return [{ isUnchanged, operations: store.operations(step, { by: 'coordinator' }) }];
   });
   let revision = 0;
   while (writes.length > 0) {
-    const some = writes.splice(0, askedMax);
+    const some = writes.splice(0, rerunHostsMax);
     const reply = await client.txn(
       {
         compare: some.map(({ isUnchanged }) => isUnchanged),
@@ -62,8 +62,8 @@ function neighboursOf(fleet: Fleet, host: FleetHost): string[] {
   const { record } = host;
   const up = budgetsOf(fleet, record).flatMap(({ usage, limit, writeOff }) => {
     const permitsAll = usage.slots(limit) + writeOff >= usage.hosts;
-    if (permitsAll || usage.hosts > askedMax) return [];
+    if (permitsAll || usage.hosts > rerunHostsMax) return [];
     return usage.entries('up', { ids: [record.id] }).map(([id]) => id);
   });
-  return [...up, ...turnedRed(fleet, host).map((other) => other.record.id)];
+  return [...up, ...newlyUnhealthy(fleet, host).map((other) => other.record.id)];
 }

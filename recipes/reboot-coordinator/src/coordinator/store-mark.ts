@@ -10,7 +10,7 @@ const reason =
  * Pauses the fleet if the store has been restored or replaced. The records may then be missing the
  * slot of a host that is down, or a recent pause of a version.
  */
-export class StoreMark {
+export class RestoreGuard {
   readonly #store: FleetStore;
   /** The value of the key as this process last read or wrote it. */
   #known: string | undefined;

@@ -2,16 +2,16 @@ import { type Client, LockstepError, pause } from '@lockstep/client';
 import type { Circumstances } from '../policy/rules/circumstances.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import type { FleetView } from '../store/fleet-view.ts';
-import { AlertRows } from './alert-rows.ts';
+import { AlertRecorder } from './alert-rows.ts';
 import { readCoordination } from './coordinate.ts';
 
 const checkEveryMs = 10_000;
 
 /** Detects when no coordinator is elected, and records alerts in the history in its place. */
-export class Vacancy {
+export class CoordinatorMonitor {
   readonly #client: Client;
   readonly #view: FleetView;
-  #isVacant = false;
+  #lacksCoordinator = false;
 
   constructor(client: Client, view: FleetView) {
     this.#client = client;
@@ -20,14 +20,14 @@ export class Vacancy {
 
   get circumstances(): Circumstances {
     const { circumstances, memberFault } = this.#view;
-    return { ...circumstances, memberFault, lacksCoordinator: this.#isVacant };
+    return { ...circumstances, memberFault, lacksCoordinator: this.#lacksCoordinator };
   }
 
   /** Runs until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
     const client = this.#client;
     const clock = new FleetClock(client);
-    let rows = new AlertRows(client);
+    let rows = new AlertRecorder(client);
     while (!signal.aborted) {
       await pause(client.clock, checkEveryMs, signal);
       const { fleet } = this.#view;
@@ -37,8 +37,8 @@ export class Vacancy {
           { client, keys: fleet.keys, clock },
           { signal },
         );
-        this.#isVacant = !isRunning;
-        if (isRunning) rows = new AlertRows(client);
+        this.#lacksCoordinator = !isRunning;
+        if (isRunning) rows = new AlertRecorder(client);
         else await rows.write(fleet, this.circumstances, signal);
       } catch (error) {
         // This process's fleet view and elections already report the same errors.

@@ -6,14 +6,14 @@ import { decodeHost } from '../policy/records/stored-host.ts';
 import { backendNamesOf } from '../policy/rules/backends.ts';
 import type { Circumstances } from '../policy/rules/circumstances.ts';
 import type { Granting } from '../policy/rules/decision.ts';
-import { callOffOf, verdictOn } from '../policy/rules/recheck.ts';
-import { calledOff, granted, judged, withVerdictNeeded } from '../policy/steps/slots.ts';
+import { recheckDuringDrain, recheckAfterDrain } from '../policy/rules/recheck.ts';
+import { markCanceled, grantSlot, markRechecked, requireRecheck } from '../policy/steps/slots.ts';
 import type { Step } from '../policy/steps/step.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 import { type ConditionCheck, Conditions } from './conditions.ts';
-import { askNeighbours } from './roll-call.ts';
+import { requestReruns } from './roll-call.ts';
 
-export interface Seen {
+export interface DecisionInput {
   readonly fleet: Fleet;
   readonly revision: number;
   readonly signal: AbortSignal;
@@ -31,7 +31,7 @@ const roundMsMax = 60_000;
  *
  * The methods return the revision that the coordinator must have read before its next step.
  */
-export class Decisions {
+export class DecisionWriter {
   readonly #store: FleetStore;
   readonly #conditions: Conditions;
   /** The hosts awaiting a grant whose neighbors have been asked to rerun their checks, by ID. */
@@ -50,7 +50,7 @@ export class Decisions {
   }
 
   /** Takes the next step towards these grants. @returns undefined if there are none. */
-  async grant(grants: readonly Granting[], seen: Seen): Promise<number | undefined> {
+  async grant(grants: readonly Granting[], seen: DecisionInput): Promise<number | undefined> {
     const { fleet, revision, signal } = seen;
     const { clock } = this.#store;
     // Every host has responded, and the results allow no grant.
@@ -65,7 +65,7 @@ export class Decisions {
     const groups = new Set(hosts.map(({ record }) => record.group));
     const unmetAt = await this.#conditions.unmetAt(fleet, groups, { signal });
     if (unmetAt !== undefined) return unmetAt;
-    const askedAt = await askNeighbours(this.#store, fleet, hosts, { signal });
+    const askedAt = await requestReruns(this.#store, fleet, hosts, { signal });
     if (askedAt === undefined) return revision + 1;
     for (const { record } of hosts) {
       this.#beforeGrant.set(record.id, { at: clock.now(), group: record.group });
@@ -74,56 +74,56 @@ export class Decisions {
   }
 
   /** Takes the next step of a recheck. @returns undefined if there is nothing to do now. */
-  async judge(what: Circumstances, seen: Seen): Promise<number | undefined> {
+  async judge(what: Circumstances, seen: DecisionInput): Promise<number | undefined> {
     const { fleet, revision, signal } = seen;
     const { holders } = fleet;
-    const unaware = holders.find(drainsWithoutVerdict);
+    const unaware = holders.find(drainsWithoutRecheck);
     if (unaware !== undefined) {
-      const outcome = await this.#store.writeAsCoordinator(unaware, withVerdictNeeded, { signal });
+      const outcome = await this.#store.writeAsCoordinator(unaware, requireRecheck, { signal });
       return outcome.isWritten ? outcome.revision : revision + 1;
     }
     for (const host of holders) {
-      const verdict = callOffOf(fleet, host, what);
+      const verdict = recheckDuringDrain(fleet, host, what);
       if (verdict === undefined) continue;
-      const make = (own: RegisteredHost): Step => calledOff(own, verdict);
+      const make = (own: RegisteredHost): Step => markCanceled(own, verdict);
       const outcome = await this.#store.writeAsCoordinator(host, make, { signal });
       return outcome.isWritten ? outcome.revision : revision + 1;
     }
     const hosts = holders.filter(({ phase }) => phase.kind === 'drained');
-    const drains = new Set(hosts.map(drainOf));
+    const drains = new Set(hosts.map(drainIdOf));
     this.#afterDrain = new Map([...this.#afterDrain].filter(([drain]) => drains.has(drain)));
     for (const host of hosts) {
-      const round = this.#afterDrain.get(drainOf(host));
+      const round = this.#afterDrain.get(drainIdOf(host));
       if (round === undefined) continue;
       const isLate = what.now >= round.at + answerMsMax;
-      const verdict = verdictOn(fleet, host, what, { unmet: round.unmet, isLate });
+      const verdict = recheckAfterDrain(fleet, host, what, { unmet: round.unmet, isLate });
       if (verdict === undefined) continue;
-      const options = { if: this.#noNewStops(revision), signal };
+      const options = { if: this.#noNewRestrictions(revision), signal };
       const outcome = await this.#store.writeAsCoordinator(
         host,
-        (own) => judged(own, verdict),
+        (own) => markRechecked(own, verdict),
         options,
       );
       return outcome.isWritten ? outcome.revision : revision + 1;
     }
-    const fresh = hosts.filter((host) => !this.#afterDrain.has(drainOf(host)));
-    return fresh.length === 0 ? undefined : this.#askAfterDrain(fresh, seen);
+    const fresh = hosts.filter((host) => !this.#afterDrain.has(drainIdOf(host)));
+    return fresh.length === 0 ? undefined : this.#startRecheck(fresh, seen);
   }
 
-  async #askAfterDrain(hosts: readonly FleetHost[], seen: Seen): Promise<number> {
+  async #startRecheck(hosts: readonly FleetHost[], seen: DecisionInput): Promise<number> {
     const { fleet, revision, signal } = seen;
     const groups = new Set(hosts.map(({ record }) => record.group));
     const unmet = await this.#conditions.unmetIn(fleet, groups, signal);
-    const askedAt = await askNeighbours(this.#store, fleet, hosts, { signal });
+    const askedAt = await requestReruns(this.#store, fleet, hosts, { signal });
     if (askedAt === undefined) return revision + 1;
     const at = this.#store.clock.now();
     for (const host of hosts) {
-      this.#afterDrain.set(drainOf(host), { at, unmet: unmet.get(host.record.group) ?? [] });
+      this.#afterDrain.set(drainIdOf(host), { at, unmet: unmet.get(host.record.group) ?? [] });
     }
     return askedAt;
   }
 
-  async #writeGrants(grants: readonly Granting[], seen: Seen): Promise<number> {
+  async #writeGrants(grants: readonly Granting[], seen: DecisionInput): Promise<number> {
     const { client, keys, clock } = this.#store;
     const { guard } = seen.fleet;
     const at = clock.now();
@@ -136,7 +136,7 @@ export class Decisions {
           ...grants.map(({ host }) =>
             compare.modRevision(keys.host(host.record.id), '=', host.revision),
           ),
-          ...this.#noNewStops(seen.revision),
+          ...this.#noNewRestrictions(seen.revision),
         ],
         success: [
           ...grants.flatMap(({ host, ...times }, index) => {
@@ -144,7 +144,7 @@ export class Decisions {
             const id = String(guard.grants + index + 1);
             const needsVerdict = record.via === 'agent' || undefined;
             const slot = { id, at, ...times, needsVerdict, backends: backendNamesOf(host) };
-            const step = granted(decodeHost(record), slot);
+            const step = grantSlot(decodeHost(record), slot);
             return this.#store.operations(step, { by: 'coordinator' });
           }),
           ...[...groups].map((group) => op.put(keys.pace(group), pace)),
@@ -165,7 +165,7 @@ export class Decisions {
    * Requires that no policy, pause, failure or breaker has been written since the decision.
    * Deletions are safe, because they only allow more.
    */
-  #noNewStops(revision: number): Compare[] {
+  #noNewRestrictions(revision: number): Compare[] {
     const { keys } = this.#store;
     const prefixes = [keys.groups, keys.pauses, keys.allFailures, keys.breakers];
     return [...prefixes.map((prefix) => ({ prefix })), keys.fleet].map((range) =>
@@ -175,12 +175,12 @@ export class Decisions {
 }
 
 /** Includes the time, because a restarted agent drains again with the same slot. */
-function drainOf({ phase }: FleetHost): string {
+function drainIdOf({ phase }: FleetHost): string {
   return phase.kind === 'drained' ? `${phase.slot.id} ${phase.drain.at}` : '';
 }
 
 /** Returns whether a 1.0 coordinator granted the slot to an agent that supports rechecks. */
-function drainsWithoutVerdict({ phase, alive }: FleetHost): boolean {
+function drainsWithoutRecheck({ phase, alive }: FleetHost): boolean {
   const isUnmarked = slotOf(phase)?.needsVerdict !== true;
   return stateOf(phase) === 'draining' && isUnmarked && alive?.tellsFaults === true;
 }

@@ -2,13 +2,13 @@ import { type CallOptions, compare, type Operation, op } from '@lockstep/client'
 import type { Fleet } from '../policy/fleet.ts';
 import { packagesText, updateName } from '../policy/records/packages.ts';
 import type { FailureRecord } from '../policy/records/records.ts';
-import { encodeStop, stopFor } from '../policy/records/stops.ts';
-import { dueRelease } from '../policy/releases.ts';
-import { groupCure, stopReason } from '../policy/stop-text.ts';
+import { encodeBlock, summarizeFailures } from '../policy/records/stops.ts';
+import { nextUnblock } from '../policy/releases.ts';
+import { groupRemedy, failuresText } from '../policy/stop-text.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 
 /** The records of a fleet at one revision. */
-export interface FleetAt {
+export interface FleetSnapshot {
   readonly fleet: Fleet;
   readonly revision: number;
 }
@@ -19,21 +19,21 @@ export interface FleetAt {
  * its group's failures.
  * @returns the revision at which to check again; undefined if nothing is pending.
  */
-export async function writeStop(
+export async function writeBlockOrHalt(
   store: FleetStore,
-  seen: FleetAt,
+  seen: FleetSnapshot,
   call: CallOptions,
 ): Promise<number | undefined> {
   return (
-    (await writeVersionStop(store, seen, call)) ??
+    (await writeVersionBlock(store, seen, call)) ??
     (await writeBreaker(store, seen, call)) ??
-    writeRelease(store, seen, call)
+    writeUnblock(store, seen, call)
   );
 }
 
-export async function writeVersionStop(
+export async function writeVersionBlock(
   { client, keys, clock }: FleetStore,
-  { fleet, revision }: FleetAt,
+  { fleet, revision }: FleetSnapshot,
   call: CallOptions,
 ): Promise<number | undefined> {
   const { versions, blockedVersions } = fleet;
@@ -42,7 +42,7 @@ export async function writeVersionStop(
   );
   if (version === undefined) return undefined;
   const key = keys.versionPause(version);
-  const hold = encodeStop(versions.stopOf(version, clock.now()), versions.paused.get(version));
+  const hold = encodeBlock(versions.stopOf(version, clock.now()), versions.paused.get(version));
   // An operator may have paused or resumed the version in the meantime.
   const unchanged = [key, { prefix: keys.allFailures }];
   const reply = await client.txn(
@@ -56,30 +56,30 @@ export async function writeVersionStop(
 }
 
 /** Returns the write that keeps a failure from blocking its version again. It may still count for the breaker. */
-export function forgiving(fleet: Fleet, key: string, failure: FailureRecord): Operation<unknown> {
+export function clearFailureOp(fleet: Fleet, key: string, failure: FailureRecord): Operation<unknown> {
   const { version: _, ...rest } = failure;
   return fleet.group(failure.group).countsForBreaker(failure)
     ? op.put(key, JSON.stringify(rest))
     : op.delete(key);
 }
 
-async function writeRelease(
+async function writeUnblock(
   store: FleetStore,
-  { fleet, revision }: FleetAt,
+  { fleet, revision }: FleetSnapshot,
   call: CallOptions,
 ): Promise<number | undefined> {
   const { client, keys, clock } = store;
   const at = clock.now();
-  const release = clock.fault === undefined ? dueRelease(fleet, at) : undefined;
-  if (release === undefined) return undefined;
-  const { version, packages, host, stop } = release;
+  const unblock = clock.fault === undefined ? nextUnblock(fleet, at) : undefined;
+  if (unblock === undefined) return undefined;
+  const { version, packages, host, stop } = unblock;
   const key = keys.versionPause(version);
   const pause = fleet.versions.paused.get(version);
-  const hold = stop === undefined ? pause : encodeStop(stop, pause);
-  const forgiven = [...(stop === undefined ? fleet.groups.values() : [])].flatMap((group) =>
+  const hold = stop === undefined ? pause : encodeBlock(stop, pause);
+  const cleared = [...(stop === undefined ? fleet.groups.values() : [])].flatMap((group) =>
     [...group.failures]
       .filter(([, failure]) => failure.version === version)
-      .map(([id, failure]) => forgiving(fleet, keys.failure(group.name, id), failure)),
+      .map(([id, failure]) => clearFailureOp(fleet, keys.failure(group.name, id), failure)),
   );
   const name = fleet.hosts.get(host)?.record.name ?? host;
   const reason = `${name} has passed a canary period with ${packagesText(packages)}`;
@@ -93,7 +93,7 @@ async function writeRelease(
       ],
       success: [
         hold === undefined ? op.delete(key) : op.put(key, JSON.stringify(hold)),
-        ...forgiven,
+        ...cleared,
         store.historyRow({
           kind: 'resumed',
           at,
@@ -110,15 +110,15 @@ async function writeRelease(
 
 async function writeBreaker(
   store: FleetStore,
-  { fleet, revision }: FleetAt,
+  { fleet, revision }: FleetSnapshot,
   call: CallOptions,
 ): Promise<number | undefined> {
   const { client, keys, clock } = store;
   const due = [...fleet.groups.values()].find((one) => !one.isBroken && one.isBreakerOpen);
   if (due === undefined) return undefined;
   const { name: group, failures } = due;
-  const stop = stopFor(failures.values(), clock.now());
-  const [at, reason] = [stop.at, `${stopReason(fleet, stop)}; ${groupCure(fleet, group, stop)}`];
+  const stop = summarizeFailures(failures.values(), clock.now());
+  const [at, reason] = [stop.at, `${failuresText(fleet, stop)}; ${groupRemedy(fleet, group, stop)}`];
   const row = store.historyRow({ kind: 'breaker open', at, by: 'coordinator', group, reason });
   const key = keys.breaker(group);
   const reply = await client.txn(

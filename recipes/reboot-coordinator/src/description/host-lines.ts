@@ -40,16 +40,16 @@ export function hostLines(host: HostStatus, now: number, timeZone = 'UTC'): stri
   if (host.hasNoChecks) lines.push(`  ${noChecksText(host)}`);
   if (host.failure !== undefined) lines.push(`  failed: ${host.failure.reason}`);
   lines.push(...refusalTexts(host, now).map((text) => `  ${text}`));
-  const red = firstOf(hostProblems(host, now), 'red');
-  if (red !== undefined && grant === undefined)
-    lines.push(`  the host counts against its group's limit because ${red.why}`);
+  const failing = firstOf(hostProblems(host, now), 'red');
+  if (failing !== undefined && grant === undefined)
+    lines.push(`  the host counts against its group's limit because ${failing.why}`);
   if (state !== 'waiting') return [...lines, ...nextStepLines(host, now)];
   const reasons = whyNot.map((block) => `  ${reasonText(block, now)}`);
-  return [...lines, 'why it is not rebooting:', ...reasons, ...orderLines(host)];
+  return [...lines, 'why it is not rebooting:', ...reasons, ...manualRebootLines(host)];
 }
 
 /** Returns the commands that let a waiting host reboot sooner. */
-function orderLines(host: HostStatus): string[] {
+function manualRebootLines(host: HostStatus): string[] {
   const [{ isAlive, whyNot = [] }, id] = [host, hostWord(host)];
   const lines: string[] = [];
   const isAmongDown = whyNot.some(({ kind, isLasting }) => kind.endsWith('full') && isLasting);
@@ -90,7 +90,7 @@ function nextStepLines(host: HostStatus, now: number): string[] {
   if (quarantine !== undefined) lines.push(`it is quarantined: ${problemText(quarantine)}`);
   const delay = delayText(host, now);
   if (delay !== undefined) lines.push(delay);
-  const cure = firstOf(problems, 'failed', 'overdue')?.cure;
-  if (cure !== undefined) lines.push(`it keeps its slot until it is back in service; ${cure}`);
+  const remedy = firstOf(problems, 'failed', 'overdue')?.cure;
+  if (remedy !== undefined) lines.push(`it keeps its slot until it is back in service; ${remedy}`);
   return lines;
 }

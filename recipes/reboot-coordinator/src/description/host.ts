@@ -5,7 +5,7 @@ import {
   hostProblems,
   problemText,
 } from '../policy/problems-of-host.ts';
-import { isHolding } from '../policy/records/phases.ts';
+import { holdsSlot } from '../policy/records/phases.ts';
 import { decodePhase } from '../policy/records/stored-host.ts';
 import { type Block, waitSentence } from '../policy/rules/block.ts';
 import type { FleetStatus, HostStatus } from '../policy/status.ts';
@@ -54,17 +54,17 @@ export function causeText({ request, failure, refusedAt }: HostStatus): string {
  */
 export function delayText(host: HostStatus, now?: number): string | undefined {
   const phase = decodePhase(host);
-  if (!isHolding(phase) || phase.kind === 'rebooting') return undefined;
-  const red = problemOf(host, 'red')?.why;
+  if (!holdsSlot(phase) || phase.kind === 'rebooting') return undefined;
+  const unhealthy = problemOf(host, 'red')?.why;
   // The failure is shown already.
-  if ('failure' in phase) return phase.failure.reason === host.unfit ? undefined : red;
+  if ('failure' in phase) return phase.failure.reason === host.unfit ? undefined : unhealthy;
   const absence = problemOf(host, 'absent');
   if (absence !== undefined) return `${absence.why}; start the agent`;
   if (phase.kind === 'drained')
     return "it is drained and waiting for the coordinator's final approval";
   if (phase.kind === 'calledOff') return `its reboot was canceled: ${phase.verdict.whyNot}`;
-  if (phase.kind === 'granted') return obstacleOf(host)?.why ?? red;
-  if (!('wait' in phase) || phase.wait === undefined) return red;
+  if (phase.kind === 'granted') return obstacleOf(host)?.why ?? unhealthy;
+  if (!('wait' in phase) || phase.wait === undefined) return unhealthy;
   const { what, until } = phase.wait;
   const left =
     now === undefined ? '' : ` (up to ${roundedDuration(Math.max(0, until - now))} more)`;

@@ -46,11 +46,11 @@ export function patchReport({ at, hosts: all, groups, blocks }: FleetStatus): Pa
     const problems = hostProblems(host, at);
     const doubt = firstOf(problems, 'absent', 'old-agent', 'silent', ...doubtKinds);
     if ((host.request ?? host.grant ?? firstOf(problems, 'failed')) !== undefined) {
-      waiting.push(reported(host, host.request?.at ?? host.since, waitText(host, at)));
+      waiting.push(toReportedHost(host, host.request?.at ?? host.since, waitText(host, at)));
     } else if (doubt !== undefined) {
       const isAbsent = doubt.kind === 'absent';
       const list = !isAbsent && firstOf(problems, 'outdated') ? outdated : unknown;
-      list.push(reported(host, doubt.since, isAbsent ? doubt.why : problemText(doubt)));
+      list.push(toReportedHost(host, doubt.since, isAbsent ? doubt.why : problemText(doubt)));
     }
     for (const clone of problems.filter(({ kind }) => kind === 'clone'))
       clones.push(`${host.group}/${hostName(host)}: ${problemText(clone)}`);
@@ -74,7 +74,7 @@ export function patchReport({ at, hosts: all, groups, blocks }: FleetStatus): Pa
   return { at, isPatched, hosts: hosts.length, waiting, outdated, unknown, standstills, faults };
 }
 
-function reported(host: HostStatus, since: number | undefined, why: string): ReportedHost {
+function toReportedHost(host: HostStatus, since: number | undefined, why: string): ReportedHost {
   return { id: host.id, name: hostName(host), group: host.group, since, why };
 }
 

@@ -10,7 +10,7 @@ import {
   type Rows,
   type SettingRow,
   settingWords,
-  shownPage,
+  maskPassword,
 } from '../policy/records/settings.ts';
 import { durationOption } from './time.ts';
 
@@ -68,7 +68,7 @@ function givenText({ kind }: SettingRow, value: unknown): string {
     case 'duration':
       return durationOption(Number(value));
     case 'pages':
-      return (value as readonly string[]).map(shownPage).join('; ');
+      return (value as readonly string[]).map(maskPassword).join('; ');
     case 'token':
       return `SHA-256 ${String(value).slice(0, 12)}…`;
     default:

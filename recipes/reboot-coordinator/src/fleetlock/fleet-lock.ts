@@ -4,13 +4,13 @@ import { PolicyError } from '../policy/fault.ts';
 import { Fleet } from '../policy/fleet.ts';
 import { ignoresWindows } from '../policy/fleet-host.ts';
 import { FleetKeys } from '../policy/records/keys.ts';
-import { isHolding, type RegisteredHost, slotOf } from '../policy/records/phases.ts';
+import { holdsSlot, type RegisteredHost, slotOf } from '../policy/records/phases.ts';
 import type { GroupPolicy } from '../policy/records/settings.ts';
 import { readGroup } from '../policy/records/stored-policies.ts';
 import { closedWindow } from '../policy/rules/group-blocks.ts';
-import { registered } from '../policy/steps/registration.ts';
-import { disconnected, requested, withdrawn } from '../policy/steps/requests.ts';
-import { finished, givenBack, rebooting } from '../policy/steps/slots.ts';
+import { registerHost } from '../policy/steps/registration.ts';
+import { markDisconnected, requestReboot, withdrawRequest } from '../policy/steps/requests.ts';
+import { markDone, returnSlot, markRebooting } from '../policy/steps/slots.ts';
 import type { Step } from '../policy/steps/step.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import { FleetStore, type StoredHost } from '../store/fleet-store.ts';
@@ -176,17 +176,17 @@ export class FleetLock {
       if (host?.via === 'agent') return hostHasAgent(id);
       const refused = await this.#refusalFor(host, call);
       if (refused !== undefined) return refused;
-      if (host !== undefined && isHolding(host.phase)) {
+      if (host !== undefined && holdsSlot(host.phase)) {
         if (host.group !== group) {
           const next = `before requesting a slot in ${group}, send steady-state for ${host.group}`;
           return heldInOtherGroup(host, next);
         }
-        if (host.phase.kind !== 'granted') return this.#repeated(host);
+        if (host.phase.kind !== 'granted') return this.#answerHolder(host);
       }
       const leftMs = until - clock.now();
       if (signal.aborted || leftMs <= 0) {
         // Use a slot that was granted at the last moment; otherwise it would stay unused.
-        if (!signal.aborted && (await this.#take(kept)) === 'taken') return permitted;
+        if (!signal.aborted && (await this.#takeSlot(kept)) === 'taken') return permitted;
         // Get the reason before clearing `isAsking`, which would otherwise be reported as the
         // reason.
         refusal ??= signal.aborted ? clientGone : this.#noSlot(id);
@@ -194,7 +194,7 @@ export class FleetLock {
         if (!isLast || (await this.#disconnect(kept))) return refusal;
         continue;
       }
-      const taken = await this.#take(kept);
+      const taken = await this.#takeSlot(kept);
       if (taken === 'taken') return permitted;
       if (taken === 'changed') continue;
       // Another request reported steady state in the meantime, or an operator decommissioned the host.
@@ -228,10 +228,10 @@ export class FleetLock {
    * Responds to a host that already has a slot. It hasn't rebooted yet, so a pause still holds it
    * back, but it keeps the slot.
    */
-  async #repeated({ id, group, phase }: RegisteredHost): Promise<FleetLockAnswer> {
-    const isFree = this.#keys.stops(group, id).map((key) => compare.missing(key));
-    const { succeeded } = await this.#client.txn({ compare: isFree });
-    if (!succeeded) return stoppedWithSlot;
+  async #answerHolder({ id, group, phase }: RegisteredHost): Promise<FleetLockAnswer> {
+    const notPaused = this.#keys.stops(group, id).map((key) => compare.missing(key));
+    const { succeeded } = await this.#client.txn({ compare: notPaused });
+    if (!succeeded) return pausedWithSlot;
     // Zincati waits a few minutes for logged-in users, but retries a failed reboot forever.
     return phase.kind === 'overdue' ? this.#answerByWindows(id, group) : permitted;
   }
@@ -253,8 +253,8 @@ export class FleetLock {
   #requestStep({ host }: StoredHost, { id, group }: FleetLockCall): Step | undefined {
     if (slotOf(host?.phase) !== undefined) return undefined;
     const at = this.#clock.now();
-    const known = registered(host, { id, group, via: 'fleetlock' }, at).host;
-    const asking = requested(known, { reason: 'asked by FleetLock', origin: 'source' }, at);
+    const known = registerHost(host, { id, group, via: 'fleetlock' }, at).host;
+    const asking = requestReboot(known, { reason: 'asked by FleetLock', origin: 'source' }, at);
     if (asking !== undefined) return { ...asking, host: { ...asking.host, seenAt: at } };
     return host?.group === group ? undefined : { host: known };
   }
@@ -272,20 +272,20 @@ export class FleetLock {
     const grant = slotOf(host.phase);
     const step =
       grant === undefined
-        ? disconnected(host)
-        : givenBack(host, { grant: grant.id, at, reason, notBefore: at, isAsking: false });
+        ? markDisconnected(host)
+        : returnSlot(host, { grant: grant.id, at, reason, notBefore: at, isAsking: false });
     if (step === undefined) return true;
     return (await this.#store.write(kept, step, { by: 'fleetlock' })).isWritten;
   }
 
   /** Marks a host with a grant as rebooting, before the response permits the reboot. */
-  async #take(kept: StoredHost): Promise<'taken' | 'changed' | 'none'> {
+  async #takeSlot(kept: StoredHost): Promise<'taken' | 'changed' | 'none'> {
     const { host } = kept;
     if (host?.phase.kind !== 'granted') return 'none';
     const at = this.#clock.now();
     // The grant has expired: the coordinator will release it, and the request keeps waiting.
     if (at > host.phase.slot.startBy) return 'none';
-    const step = rebooting(host, host.phase.slot.id, at);
+    const step = markRebooting(host, host.phase.slot.id, at);
     const stops = this.#keys.stops(host.group, host.id).map((key) => compare.missing(key));
     const outcome = await this.#store.write(kept, step, { by: 'fleetlock', if: stops });
     if (outcome.isWritten) return 'taken';
@@ -309,7 +309,7 @@ export class FleetLock {
       if (isFirst) held = slotOf(host?.phase)?.id;
       // After a timeout, the client may have sent further requests and hold another slot.
       if (signal.aborted) return clientGone;
-      if (host !== undefined && isHolding(host.phase) && host.group !== group) {
+      if (host !== undefined && holdsSlot(host.phase) && host.group !== group) {
         const next = `send steady-state for ${host.group}, or run: lockstep reboot release ${id} --reason WHY`;
         return heldInOtherGroup(host, next);
       }
@@ -339,17 +339,17 @@ export class FleetLock {
   ): Step | undefined {
     const at = this.#clock.now();
     const facts = { id, group, via: 'fleetlock' } as const;
-    if (host === undefined) return registered(undefined, facts, at);
+    if (host === undefined) return registerHost(undefined, facts, at);
     const grant = slotOf(host.phase);
     if (grant === undefined) {
       // A host without a slot moves to the requested group.
-      if (host.group !== group) return registered(host, facts, at);
-      return withdrawnIfWaiting(host, at);
+      if (host.group !== group) return registerHost(host, facts, at);
+      return withdrawIfWaiting(host, at);
     }
     if (grant.id !== held) return undefined;
-    if (host.phase.kind !== 'granted') return finished(host, grant.id, at);
+    if (host.phase.kind !== 'granted') return markDone(host, grant.id, at);
     const reason = 'the host reported steady state';
-    return givenBack(host, { grant: grant.id, at, reason, notBefore: at, isAsking: false });
+    return returnSlot(host, { grant: grant.id, at, reason, notBefore: at, isAsking: false });
   }
 
   #noSlot(id: string): FleetLockAnswer {
@@ -383,7 +383,7 @@ export class FleetLock {
   }
 }
 
-const stoppedWithSlot: FleetLockAnswer = {
+const pausedWithSlot: FleetLockAnswer = {
   status: 423,
   kind: 'failed_lock_paused',
   value:
@@ -402,8 +402,8 @@ const clientGone: FleetLockAnswer = {
   value: 'the client disconnected',
 };
 
-function withdrawnIfWaiting(host: RegisteredHost, at: number): Step | undefined {
-  return host.phase.kind === 'waiting' ? withdrawn(host, at) : undefined;
+function withdrawIfWaiting(host: RegisteredHost, at: number): Step | undefined {
+  return host.phase.kind === 'waiting' ? withdrawRequest(host, at) : undefined;
 }
 
 function wrongName(kind: string, check: () => string): FleetLockAnswer | undefined {

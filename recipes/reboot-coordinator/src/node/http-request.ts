@@ -24,7 +24,7 @@ export function httpRequest(
   { headers, body, signal, connect }: HttpRequest,
 ): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
-    const asked = (url.protocol === 'https:' ? requestTls : request)(url, {
+    const outgoing = (url.protocol === 'https:' ? requestTls : request)(url, {
       method: body === undefined ? 'GET' : 'POST',
       headers: {
         host: url.host,
@@ -37,13 +37,13 @@ export function httpRequest(
       timeout: connectMsMax,
       ...(connect && { createConnection: connect }),
     });
-    asked.on('timeout', () => {
-      if (asked.socket?.connecting) asked.destroy(new Error('the connection has timed out'));
+    outgoing.on('timeout', () => {
+      if (outgoing.socket?.connecting) outgoing.destroy(new Error('the connection has timed out'));
     });
-    asked.on('response', resolve);
-    asked.on('error', (error) => reject(new Error(reasonOf(error))));
-    asked.on('close', () => reject(new Error('the connection has ended without a response')));
-    asked.end(body);
+    outgoing.on('response', resolve);
+    outgoing.on('error', (error) => reject(new Error(reasonOf(error))));
+    outgoing.on('close', () => reject(new Error('the connection has ended without a response')));
+    outgoing.end(body);
   });
 }
 

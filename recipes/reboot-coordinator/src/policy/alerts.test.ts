@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { alertsIn } from './alerts.ts';
 import { Fleet } from './fleet.ts';
 import { incidentsIn } from './incidents.ts';
-import { findingsIn, fleetProblems } from './problems.ts';
+import { diagnoseGroups, fleetProblems } from './problems.ts';
 import { FleetKeys } from './records/keys.ts';
 
 test('alertsIn returns quarantined hosts, undeclared groups with waiting hosts, and blocked versions', () => {
@@ -29,7 +29,7 @@ test('alertsIn returns quarantined hosts, undeclared groups with waiting hosts, 
     const failed = { host: `w${grant}`, group: 'web', reason: 'no', version: 'v2' };
     write(keys.failure('web', grant), { ...failed, at: Number(grant) });
   }
-  const [ofFleet, all] = [fleetProblems(fleet, { now: 10 }), findingsIn(fleet, { now: 10 })];
+  const [ofFleet, all] = [fleetProblems(fleet, { now: 10 }), diagnoseGroups(fleet, { now: 10 })];
   assert.deepEqual(
     alertsIn(ofFleet, all, incidentsIn(fleet, ofFleet, all)).map(
       ({ reason, subject, ...alert }) => alert,

@@ -4,7 +4,7 @@
 import type { Fleet } from './fleet.ts';
 import { type FleetHost, nameOf } from './fleet-host.ts';
 import type { Incident } from './incidents.ts';
-import type { Findings, FleetProblem } from './problems.ts';
+import type { GroupDiagnosis, FleetProblem } from './problems.ts';
 import { doubtKinds, firstOf, problemText } from './problems-of-host.ts';
 import { failureOf, stateOf } from './records/phases.ts';
 import type { HistoryEntry } from './records/records.ts';
@@ -33,13 +33,13 @@ function aboutHost(host: FleetHost): Pick<Alert, 'group' | 'host' | 'name'> {
 
 export function alertsIn(
   ofFleet: readonly FleetProblem[],
-  all: readonly Findings[],
+  all: readonly GroupDiagnosis[],
   incidents: readonly Incident[],
 ): Alert[] {
   return [
-    ...all.flatMap((found) => [...quarantines(found), ...undeclared(found)]),
-    ...doubts(incidents),
-    ...stoppedVersions(ofFleet),
+    ...all.flatMap((found) => [...quarantineAlerts(found), ...undeclaredAlerts(found)]),
+    ...patchIssueAlerts(incidents),
+    ...blockedVersionAlerts(ofFleet),
   ];
 }
 
@@ -59,7 +59,7 @@ export function isAnnounced({ kind, version }: Incident): boolean {
 }
 
 /** A quarantine is reported only when it holds a host back. */
-function quarantines({ ofHosts }: Findings): Alert[] {
+function quarantineAlerts({ ofHosts }: GroupDiagnosis): Alert[] {
   return ofHosts
     .filter(({ kind, host }) => kind === 'quarantined' && host.phase.kind === 'waiting')
     .map(({ host, since = 0, ...problem }) => {
@@ -68,13 +68,13 @@ function quarantines({ ofHosts }: Findings): Alert[] {
 }
 
 /** An undeclared group is reported only when one of its hosts is waiting. */
-function undeclared({ group: { name: group }, ofGroup }: Findings): Alert[] {
+function undeclaredAlerts({ group: { name: group }, ofGroup }: GroupDiagnosis): Alert[] {
   const { host, name, since, cure: reason } = firstOf(ofGroup, 'undeclared') ?? {};
   if (since === undefined) return [];
   return [{ kind: 'unknown group', subject: group, group, host, name, since, reason }];
 }
 
-function doubts(incidents: readonly Incident[]): Alert[] {
+function patchIssueAlerts(incidents: readonly Incident[]): Alert[] {
   return incidents
     .filter((incident) => !isAnnounced(incident))
     .flatMap(({ problems: [first] }): Alert[] => {
@@ -86,7 +86,7 @@ function doubts(incidents: readonly Incident[]): Alert[] {
 }
 
 /** A newly blocked version is reported even if it isn't holding any host back yet. */
-function stoppedVersions(ofFleet: readonly FleetProblem[]): Alert[] {
+function blockedVersionAlerts(ofFleet: readonly FleetProblem[]): Alert[] {
   return ofFleet
     .filter(({ kind }) => kind === 'version-stopped')
     .map(({ version = '', since = 0, ...problem }) => {
@@ -101,9 +101,9 @@ const dayMs = 24 * 3_600_000;
 const namedMax = 10;
 
 /** Returns alerts for a group's long waits, which repeat weekly. */
-export function longWaits(
+export function longWaitAlerts(
   fleet: Fleet,
-  { group, ofHosts }: Findings,
+  { group, ofHosts }: GroupDiagnosis,
   what: Circumstances,
 ): Alert[] {
   const late = ofHosts.filter(({ kind }) => kind === 'long-wait');
@@ -115,8 +115,8 @@ export function longWaits(
     .slice(0, namedMax)
     .map(({ host, since = 0 }) => {
       const waitedMs = Math.floor((what.now - since) / longWaitMs) * longWaitMs;
-      const [block] = reasons.whyNot(host);
-      const why = block?.message ?? failureOf(host.phase)?.reason ?? `it is ${stateOf(host.phase)}`;
+      const [waitReason] = reasons.whyNot(host);
+      const why = waitReason?.message ?? failureOf(host.phase)?.reason ?? `it is ${stateOf(host.phase)}`;
       const reason = `${waitedMs / dayMs} days${others}: ${why}`;
       return { kind: 'long wait', ...aboutHost(host), since: since + waitedMs, reason };
     });

@@ -1,12 +1,12 @@
 import type { FleetHost } from './fleet-host.ts';
-import { isHolding } from './records/phases.ts';
+import { holdsSlot } from './records/phases.ts';
 import { type GroupPolicy, policyDefaults } from './records/settings.ts';
 
 /**
  * Returns whether the host's agent was stopped with `--decommission-on-stop` and hasn't returned.
  */
 export function hasLeft({ record, phase, alive }: FleetHost): boolean {
-  return record.leftAt !== undefined && alive === undefined && !isHolding(phase);
+  return record.leftAt !== undefined && alive === undefined && !holdsSlot(phase);
 }
 
 /** Returns when the coordinator removes a host that has left; undefined for other hosts. */

@@ -6,14 +6,14 @@ import type {
   FailureRecord,
   Order,
   PaceRecord,
-  Pass,
+  CanaryPass,
   Stop,
   UnmetCondition,
 } from './records/records.ts';
 import type { GroupPolicy, Limit } from './records/settings.ts';
 import { breakAfterOf } from './records/settings.ts';
-import { areTooMany } from './records/stops.ts';
-import { Usage } from './usage.ts';
+import { reachThreshold } from './records/stops.ts';
+import { SlotUsage } from './usage.ts';
 
 /**
  * Whether a group tests updates first, which determines whether a failure blocks the version or
@@ -31,11 +31,11 @@ export class FleetGroup {
   readonly name: string;
   policy: GroupPolicy | undefined;
   #schedule: Schedule = Schedule.of({});
-  #both: { readonly of: Schedule; readonly schedule: Schedule } | undefined;
+  #combined: { readonly of: Schedule; readonly schedule: Schedule } | undefined;
   paused: Order | undefined;
   pace: PaceRecord = {};
   /** The recorded canary passes. `passesOf` adds those that are due. */
-  passes: readonly Pass[] = [];
+  passes: readonly CanaryPass[] = [];
   unmet: UnmetCondition | undefined;
   /** The record of the open breaker. */
   breaker: Stop | undefined;
@@ -43,7 +43,7 @@ export class FleetGroup {
   canaryRole: CanaryRole = { kind: 'none' };
   readonly hosts = new Map<string, FleetHost>();
   readonly holders = new Map<string, FleetHost>();
-  readonly usage = new Usage();
+  readonly usage = new SlotUsage();
   /** The queues of hosts that can get a slot, by zone. */
   readonly queues = new Map<string, HostQueue>();
   /** Waiting hosts that must not get a slot yet, with the time from which they may. */
@@ -64,7 +64,7 @@ export class FleetGroup {
   declare(policy: GroupPolicy | undefined): void {
     this.policy = undefined;
     this.#schedule = Schedule.of(policy ?? {});
-    this.#both = undefined;
+    this.#combined = undefined;
     this.policy = policy;
   }
 
@@ -73,10 +73,10 @@ export class FleetGroup {
    * because an operator has opened the group.
    */
   opening(fleet: Schedule, now: number): Opening {
-    if (this.#both?.of !== fleet) {
-      this.#both = { of: fleet, schedule: composed(fleet, this.#schedule) };
+    if (this.#combined?.of !== fleet) {
+      this.#combined = { of: fleet, schedule: composed(fleet, this.#schedule) };
     }
-    const planned = this.#both.schedule.at(now);
+    const planned = this.#combined.schedule.at(now);
     const isLonger = planned.isOpen && (planned.until ?? Infinity) >= this.#openedUntil;
     return isLonger || !this.isOpened(now) ? planned : { isOpen: true, until: this.#openedUntil };
   }
@@ -135,7 +135,7 @@ export class FleetGroup {
   get isBreakerOpen(): boolean {
     if (this.isBroken) return true;
     const counted = [...this.failures.values()].filter((failure) => this.countsForBreaker(failure));
-    return areTooMany(counted, breakAfterOf(this.name, this.policy));
+    return reachThreshold(counted, breakAfterOf(this.name, this.policy));
   }
 
   /**
@@ -144,8 +144,8 @@ export class FleetGroup {
    */
   countsForBreaker({ isFallback, version }: FailureRecord): boolean {
     if (isFallback === true) return false;
-    const isAnswered = version !== undefined && answersFailureOn(this.canaryRole, version);
-    if (!isAnswered || this.policy?.breakAfter !== undefined) return true;
+    const isHandled = version !== undefined && isHandledByBlock(this.canaryRole, version);
+    if (!isHandled || this.policy?.breakAfter !== undefined) return true;
     // Blocking a version can't hold back a host that doesn't know its next version.
     return [...this.hosts.values()].some(({ alive, record }) =>
       alive === undefined ? record.via !== 'agent' : alive.knowsTarget !== true,
@@ -173,6 +173,6 @@ export class FleetGroup {
   }
 }
 
-function answersFailureOn(role: CanaryRole, version: string): boolean {
+function isHandledByBlock(role: CanaryRole, version: string): boolean {
   return role.kind === 'strict' ? role.stoppedVersions.has(version) : role.kind === 'tolerant';
 }

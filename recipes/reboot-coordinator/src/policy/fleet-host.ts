@@ -1,7 +1,7 @@
-import { type Health, isHolding, type Phase, proofOf, requestOf } from './records/phases.ts';
+import { type Health, holdsSlot, type Phase, soakStateOf, requestOf } from './records/phases.ts';
 import type { AliveRecord, HostRecord, Order } from './records/records.ts';
 import { policyDefaults } from './records/settings.ts';
-import type { HostUse } from './usage.ts';
+import type { Availability } from './usage.ts';
 
 /** A host's record, joined with its other keys. Decisions read `phase` and `health`, never the fields behind them. */
 export interface FleetHost {
@@ -19,12 +19,12 @@ export interface FleetHost {
  * agent is up only while the agent is connected and has confirmed that the checks pass. A host
  * without an agent is up unless it holds a slot.
  */
-export function useOf(host: FleetHost): HostUse {
+export function availabilityOf(host: FleetHost): Availability {
   const { record, phase, health, alive } = host;
-  if (isHolding(phase)) return 'failure' in phase ? 'lost' : 'busy';
+  if (holdsSlot(phase)) return 'failure' in phase ? 'lost' : 'busy';
   if (record.via === 'agent' && (alive === undefined || isUnproven(host))) return 'lost';
   if (health.kind === 'red') return 'lost';
-  return isAsked(health, alive?.session) ? 'asked' : 'up';
+  return isRerunRequested(health, alive?.session) ? 'asked' : 'up';
 }
 
 /**
@@ -32,18 +32,18 @@ export function useOf(host: FleetHost): HostUse {
  */
 export function isUnproven({ phase, health, alive }: FleetHost): boolean {
   // 0.1.0 agents report no session and never confirm their health.
-  if (alive?.session === undefined || health.kind === 'red' || isHolding(phase)) return false;
+  if (alive?.session === undefined || health.kind === 'red' || holdsSlot(phase)) return false;
   return health.kind === 'unproven' || health.session !== alive.session;
 }
 
 /** Returns whether the checks of the host pass, but its balancers are not known to send it requests. */
-export function isLeftOut({ health }: Pick<FleetHost, 'health'>): boolean {
+export function isOutOfRotation({ health }: Pick<FleetHost, 'health'>): boolean {
   return health.kind === 'red' && health.cause !== 'check';
 }
 
 /** Returns whether the host has been asked to rerun its checks in this agent session. */
-export function isAsked(health: Health, session: string | undefined): boolean {
-  const proof = proofOf(health);
+export function isRerunRequested(health: Health, session: string | undefined): boolean {
+  const proof = soakStateOf(health);
   return proof.kind === 'asked' && proof.session === session;
 }
 
@@ -83,7 +83,7 @@ export function isConnected({ record, phase, alive }: FleetHost): boolean {
  */
 export function silentFrom(host: FleetHost): number {
   const { record, phase } = host;
-  if (record.via === 'agent' || isHolding(phase) || isConnected(host))
+  if (record.via === 'agent' || holdsSlot(phase) || isConnected(host))
     return Number.POSITIVE_INFINITY;
   if (phase.kind !== 'waiting') return Number.NEGATIVE_INFINITY;
   return Math.max(record.seenAt ?? 0, phase.since) + policyDefaults.seenWithinMs;

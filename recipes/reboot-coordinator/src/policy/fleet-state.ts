@@ -4,8 +4,8 @@ import type { FleetHost } from './fleet-host.ts';
 import type { FleetKeys } from './records/keys.ts';
 import type { Order, PaceRecord, UnmetCondition } from './records/records.ts';
 import type { FleetPolicy } from './records/settings.ts';
-import type { Usage } from './usage.ts';
-import type { VersionStops } from './version-stops.ts';
+import type { SlotUsage } from './usage.ts';
+import type { BlockedVersions } from './version-stops.ts';
 
 /** The part of a `Fleet` that rules read. */
 export interface FleetState {
@@ -13,14 +13,14 @@ export interface FleetState {
   readonly policy: FleetPolicy;
   readonly schedule: Schedule;
   readonly paused: Order | undefined;
-  readonly versions: VersionStops;
+  readonly versions: BlockedVersions;
   readonly pausedVersions: ReadonlyMap<string, Order>;
   readonly blockedVersions: ReadonlySet<string>;
   readonly pace: PaceRecord;
   readonly unmet: UnmetCondition | undefined;
   readonly unreadable: ReadonlyMap<string, string>;
-  readonly usage: Usage;
-  readonly zones: ReadonlyMap<string, Usage>;
+  readonly usage: SlotUsage;
+  readonly zones: ReadonlyMap<string, SlotUsage>;
   readonly groups: ReadonlyMap<string, FleetGroup>;
   readonly hosts: ReadonlyMap<string, FleetHost>;
   readonly members: ReadonlyMap<string, FleetHost>;

@@ -1,11 +1,11 @@
 import { Schedule } from './calendar/schedule.ts';
 import { ifValid, PolicyError } from './fault.ts';
 import { FleetGroup } from './fleet-group.ts';
-import { type FleetHost, silentFrom, useOf } from './fleet-host.ts';
-import type { Waiting } from './host-queue.ts';
+import { type FleetHost, silentFrom, availabilityOf } from './fleet-host.ts';
+import type { QueueEntry } from './host-queue.ts';
 import type { FleetKey, FleetKeys } from './records/keys.ts';
-import { isHolding, type Request, requestOf } from './records/phases.ts';
-import type { Order, PaceRecord, Undelivered, UnmetCondition } from './records/records.ts';
+import { holdsSlot, type Request, requestOf } from './records/phases.ts';
+import type { Order, PaceRecord, DeliveryFailure, UnmetCondition } from './records/records.ts';
 import { type FleetPolicy, policyDefaults } from './records/settings.ts';
 import { breakerIn } from './records/stops.ts';
 import { decodeHealth, decodePhase } from './records/stored-host.ts';
@@ -19,11 +19,11 @@ import {
   readPasses,
   readUndelivered,
   readUnmet,
-  readVersionHold,
+  readVersionPause,
 } from './records/stored-records.ts';
-import { ownBlocks } from './rules/rules.ts';
-import { Usage } from './usage.ts';
-import { VersionStops } from './version-stops.ts';
+import { ownWaitReasons } from './rules/rules.ts';
+import { SlotUsage } from './usage.ts';
+import { BlockedVersions } from './version-stops.ts';
 
 /**
  * The state of a fleet, built from its records. Counts and queues are updated with each change of a record, so a
@@ -34,7 +34,7 @@ export class Fleet {
   policy: FleetPolicy = {};
   schedule: Schedule = Schedule.of({});
   paused: Order | undefined;
-  readonly versions = new VersionStops();
+  readonly versions = new BlockedVersions();
   /** Versions that an operator has paused. Hosts that would reboot into these versions get no slot. */
   readonly pausedVersions: Map<string, Order> = this.versions.paused;
   /** Pauses and manual reboot requests that expire automatically, by key. */
@@ -43,8 +43,8 @@ export class Fleet {
   unmet: UnmetCondition | undefined;
   /** The last revision of the guard key, and the number of slots granted so far. */
   guard = { revision: 0, grants: 0 };
-  readonly usage = new Usage();
-  readonly zones = new Map<string, Usage>();
+  readonly usage = new SlotUsage();
+  readonly zones = new Map<string, SlotUsage>();
   readonly groups = new Map<string, FleetGroup>();
   readonly members = new Map<string, FleetHost>();
   /** Hosts that have left permanently, by ID. */
@@ -52,14 +52,14 @@ export class Fleet {
   /** Hosts whose agent is not connected, or was not when their record was last written, by ID. */
   readonly absent = new Map<string, FleetHost>();
   /** The webhooks whose messages do not arrive, by the hash of their URL. */
-  readonly undelivered = new Map<string, Undelivered>();
+  readonly undelivered = new Map<string, DeliveryFailure>();
   /** Errors of invalid records, by key. Nothing is granted while there are any. */
   readonly unreadable = new Map<string, string>();
   /** Versions blocked by failures. Hosts that would reboot into these versions get no slot. */
   blockedVersions: ReadonlySet<string> = new Set();
   readonly #hosts = new Map<string, FleetHost>();
   /** How each host was counted, to subtract the same when its record changes. */
-  readonly #counted = new Map<string, Counted>();
+  readonly #counted = new Map<string, CountedHost>();
   /** Keys of hosts whose record has not been read or does not exist. */
   readonly #annotations = new Map<string, Annotations>();
   #wokenAt = Number.NEGATIVE_INFINITY;
@@ -94,7 +94,7 @@ export class Fleet {
     this.pauseEnds.delete(key);
     try {
       this.#apply(what, value, revision);
-      const { until } = isOrder(what) && value !== undefined ? readOrder(value) : {};
+      const { until } = isPauseOrRequest(what) && value !== undefined ? readOrder(value) : {};
       if (until !== undefined) this.pauseEnds.set(key, { until, revision });
     } catch (error) {
       this.unreadable.set(key, error instanceof Error ? error.message : String(error));
@@ -114,7 +114,7 @@ export class Fleet {
       case 'versionPause':
         this.versions.setHold(
           what.version,
-          value === undefined ? undefined : readVersionHold(value),
+          value === undefined ? undefined : readVersionPause(value),
         );
         this.#blockVersions();
         return this.#recountTargets(new Set([what.version]));
@@ -261,27 +261,27 @@ export class Fleet {
       return;
     }
     group.hosts.set(id, host);
-    if (isHolding(host.phase)) group.holders.set(id, host);
+    if (holdsSlot(host.phase)) group.holders.set(id, host);
     if (record.member !== undefined) this.members.set(id, host);
     if (record.leftAt !== undefined) this.left.set(id, host);
     const isAbsent = record.via === 'agent' && host.alive === undefined;
     if (isAbsent || record.lostAt !== undefined) this.absent.set(id, host);
     const silentAt = silentFrom(host);
-    const use = silentAt <= this.#wokenAt ? 'silent' : useOf(host);
+    const use = silentAt <= this.#wokenAt ? 'silent' : availabilityOf(host);
     if (use !== 'silent') group.nextSilence = Math.min(group.nextSilence, silentAt);
     this.#tally(host, group, use, 1);
     this.#counted.set(id, { use, waiting: this.#enqueue(host, group) });
   }
 
   /** Queues a waiting host, unless a host-only rule holds it back indefinitely. */
-  #enqueue(host: FleetHost, group: FleetGroup): Waiting | undefined {
+  #enqueue(host: FleetHost, group: FleetGroup): QueueEntry | undefined {
     const { phase, record } = host;
     if (phase.kind !== 'waiting') return undefined;
-    const blocks = ownBlocks({ fleet: this, group, host, now: Number.NEGATIVE_INFINITY });
-    const notBefore = Math.max(...blocks.map(({ until }) => until ?? Number.POSITIVE_INFINITY));
+    const reasons = ownWaitReasons({ fleet: this, group, host, now: Number.NEGATIVE_INFINITY });
+    const notBefore = Math.max(...reasons.map(({ until }) => until ?? Number.POSITIVE_INFINITY));
     if (notBefore === Number.POSITIVE_INFINITY) return undefined;
-    const waiting = waitingOf(host, phase.request);
-    if (blocks.length > 0) group.later.set(record.id, notBefore);
+    const waiting = queueEntryOf(host, phase.request);
+    if (reasons.length > 0) group.later.set(record.id, notBefore);
     else group.queue(record.zone ?? '').add(waiting);
     return waiting;
   }
@@ -318,13 +318,13 @@ export class Fleet {
     else if (this.#counted.get(host.record.id)?.use !== 'silent') this.#recount(host);
   }
 
-  #tally({ record }: FleetHost, group: FleetGroup, use: Counted['use'], by: 1 | -1): void {
+  #tally({ record }: FleetHost, group: FleetGroup, use: CountedHost['use'], by: 1 | -1): void {
     this.usage.add(record, use, by);
     group.usage.add(record, use, by);
     if (record.zone === undefined) return;
     let zone = this.zones.get(record.zone);
     if (zone === undefined) {
-      zone = new Usage();
+      zone = new SlotUsage();
       this.zones.set(record.zone, zone);
     }
     zone.add(record, use, by);
@@ -377,7 +377,7 @@ export interface PauseEnd {
   readonly revision: number;
 }
 
-function isOrder({ kind }: FleetKey): boolean {
+function isPauseOrRequest({ kind }: FleetKey): boolean {
   return ['fleetPause', 'groupPause', 'hostPause', 'versionPause', 'now'].includes(kind);
 }
 
@@ -388,16 +388,16 @@ function grantsIn(value = '0'): number {
   );
 }
 
-interface Counted {
-  readonly use: ReturnType<typeof useOf>;
-  readonly waiting: Waiting | undefined;
+interface CountedHost {
+  readonly use: ReturnType<typeof availabilityOf>;
+  readonly waiting: QueueEntry | undefined;
 }
 
 type Annotations = Pick<FleetHost, 'alive' | 'paused' | 'ordered'>;
 
 const noAnnotations = { alive: undefined, paused: undefined, ordered: undefined };
 
-function waitingOf({ record, revision, ordered }: FleetHost, request: Request): Waiting {
+function queueEntryOf({ record, revision, ordered }: FleetHost, request: Request): QueueEntry {
   return {
     host: record.id,
     // Only an immediate retry shows whether the drain itself makes a check fail.

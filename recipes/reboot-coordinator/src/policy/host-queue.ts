@@ -2,7 +2,7 @@
  * An entry in a {@link HostQueue}. Manual reboots come first and hosts that must reboot last come
  * at the end. Otherwise the lowest `place` wins.
  */
-export interface Waiting {
+export interface QueueEntry {
   readonly host: string;
   readonly place: number;
   readonly isOrdered: boolean;
@@ -11,43 +11,43 @@ export interface Waiting {
 
 /** A sorted queue of waiting hosts. */
 export class HostQueue {
-  readonly #waiting: Waiting[] = [];
+  readonly #waiting: QueueEntry[] = [];
 
   get length(): number {
     return this.#waiting.length;
   }
 
-  get first(): Waiting | undefined {
+  get first(): QueueEntry | undefined {
     return this.#waiting[0];
   }
 
-  add(one: Waiting): void {
+  add(one: QueueEntry): void {
     this.#waiting.splice(this.#insertionIndex(one), 0, one);
   }
 
-  delete(one: Waiting): void {
+  delete(one: QueueEntry): void {
     const at = this.#insertionIndex(one);
     if (this.#waiting[at]?.host === one.host) this.#waiting.splice(at, 1);
   }
 
-  [Symbol.iterator](): Iterator<Waiting> {
+  [Symbol.iterator](): Iterator<QueueEntry> {
     return this.#waiting[Symbol.iterator]();
   }
 
-  #insertionIndex(one: Waiting): number {
+  #insertionIndex(one: QueueEntry): number {
     let low = 0;
     let high = this.#waiting.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       const there = this.#waiting[middle];
-      if (there !== undefined && compareWaiting(there, one) < 0) low = middle + 1;
+      if (there !== undefined && compareEntries(there, one) < 0) low = middle + 1;
       else high = middle;
     }
     return low;
   }
 }
 
-export function compareWaiting(a: Waiting, b: Waiting): number {
+export function compareEntries(a: QueueEntry, b: QueueEntry): number {
   if (a.isOrdered !== b.isOrdered) return a.isOrdered ? -1 : 1;
   if (a.isLast !== b.isLast) return a.isLast ? 1 : -1;
   if (a.place !== b.place) return a.place - b.place;

@@ -4,7 +4,7 @@
  */
 import type { Fleet } from './fleet.ts';
 import { type FleetHost, nameOf } from './fleet-host.ts';
-import type { Findings, FleetProblem, GroupProblem } from './problems.ts';
+import type { GroupDiagnosis, FleetProblem, GroupProblem } from './problems.ts';
 import { doubtKinds, type HostProblem } from './problems-of-host.ts';
 import { requestOf } from './records/phases.ts';
 import type { FailureRecord } from './records/records.ts';
@@ -50,7 +50,7 @@ const ranks: Partial<Record<Symptom['kind'], number>> = {
 };
 
 /** A pause shows that someone is working on the host, which explains all but these. */
-const despitePause: readonly HostProblem['kind'][] = [
+const reportedWhilePaused: readonly HostProblem['kind'][] = [
   'failed',
   'overdue',
   'quarantined',
@@ -62,9 +62,9 @@ const despitePause: readonly HostProblem['kind'][] = [
 export function incidentsIn(
   fleet: Fleet,
   ofFleet: readonly FleetProblem[],
-  all: readonly Findings[],
+  all: readonly GroupDiagnosis[],
 ): Incident[] {
-  const causes = new Causes(fleet, ofFleet);
+  const causes = new RootCauses(fleet, ofFleet);
   const found = new Map<string, { readonly cause: Cause; problems: [Symptom, ...Symptom[]] }>();
   const add = (cause: Cause | undefined, symptom: Symptom): void => {
     if (cause === undefined) return;
@@ -84,7 +84,7 @@ export function incidentsIn(
         add(causes.ofGroup(group, problem), { ...problem, of: 'group', group });
     }
     for (const { host, ...problem } of ofHosts) {
-      if (!problem.needsPerson || (host.paused && !despitePause.includes(problem.kind))) continue;
+      if (!problem.needsPerson || (host.paused && !reportedWhilePaused.includes(problem.kind))) continue;
       const about = { group, host: host.record.id, name: nameOf(host) };
       add(causes.ofHost(host, problem, ofGroup), { ...problem, of: 'host', ...about });
     }
@@ -116,7 +116,7 @@ function rootOf(
 }
 
 /** Follows a problem back to its root cause. */
-class Causes {
+class RootCauses {
   readonly #fleet: Fleet;
   readonly #ofFleet: readonly FleetProblem[];
   /** By host. A block or an open breaker keeps its failures after they have expired. */

@@ -4,9 +4,9 @@
  * later updates, outages and removal.
  */
 import type { FleetGroup } from './fleet-group.ts';
-import { type FleetHost, useOf } from './fleet-host.ts';
+import { type FleetHost, availabilityOf } from './fleet-host.ts';
 import type { FleetState } from './fleet-state.ts';
-import type { FailureRecord, Pass } from './records/records.ts';
+import type { FailureRecord, CanaryPass } from './records/records.ts';
 import { policyDefaults } from './records/settings.ts';
 import { isClockPaused } from './steps/healthy-time.ts';
 
@@ -17,7 +17,7 @@ import { isClockPaused } from './steps/healthy-time.ts';
 const passesMax = 30;
 
 /** Returns the lengths of the canary periods for which the hosts of this group test updates, shortest first. */
-export function periodsOf({ groups }: FleetState, name: string): number[] {
+export function canaryPeriodsOf({ groups }: FleetState, name: string): number[] {
   const periods = [...groups.values()].flatMap(({ name: follower, policy }) =>
     policy?.canary !== undefined && (policy.canary === name || follower === name)
       ? [policy.canaryForMs ?? policyDefaults.canaryForMs]
@@ -34,7 +34,7 @@ export function healthyMsOf(host: FleetHost, updatedAt: number, now: number): nu
 
 function healthySince(host: FleetHost): number | undefined {
   const { record, phase } = host;
-  const use = useOf(host);
+  const use = availabilityOf(host);
   if ((use !== 'up' && use !== 'asked') || isClockPaused(record)) return undefined;
   if (record.running !== undefined && record.running.version === record.version)
     return record.running.since;
@@ -43,15 +43,15 @@ function healthySince(host: FleetHost): number | undefined {
 }
 
 /** Returns each update that a host has been testing, with its healthy time so far. */
-function evidenceOf(host: FleetHost, now: number): Pass[] {
+function evidenceOf(host: FleetHost, now: number): CanaryPass[] {
   const { version, updatedAt, installed, retesting, earlier = [] } = host.record;
   // Agents up to 1.3 keep the healthy time of previous boots themselves.
-  const evidence: Pass[] = earlier
+  const evidence: CanaryPass[] = earlier
     .filter(({ ms }) => ms > 0)
     .map((one) => ({ version: one.version, updatedAt: 0, healthyMs: one.ms }));
   const since = healthySince(host);
   if (since === undefined) return evidence;
-  const add = (update: Pick<Pass, 'version' | 'packages'>, at: number): void => {
+  const add = (update: Pick<CanaryPass, 'version' | 'packages'>, at: number): void => {
     evidence.push({ ...update, updatedAt: at, healthyMs: now - Math.max(since, at) });
   };
   if (version !== undefined) add({ version }, since);
@@ -61,31 +61,31 @@ function evidenceOf(host: FleetHost, now: number): Pass[] {
   return evidence;
 }
 
-function contradicts({ at, version, packages }: FailureRecord, pass: Pass): boolean {
+function contradicts({ at, version, packages }: FailureRecord, pass: CanaryPass): boolean {
   if (at < pass.updatedAt || version === undefined) return false;
   if (pass.packages !== undefined) return pass.packages.some((one) => packages?.includes(one));
   return pass.version === undefined || pass.version === version;
 }
 
-export interface Passes {
+export interface GroupPasses {
   /** The recorded passes that still stand, and those that are due. Newest first. */
-  readonly all: readonly Pass[];
+  readonly all: readonly CanaryPass[];
   /** What the group's record should hold; undefined if it is up to date. */
-  readonly toRecord: readonly Pass[] | undefined;
+  readonly toRecord: readonly CanaryPass[] | undefined;
   /** When the next pass is due if no record changes. */
   readonly nextAt: number;
 }
 
-export function passesOf(fleet: FleetState, group: FleetGroup, now: number): Passes {
-  const periods = periodsOf(fleet, group.name);
-  const reached = ({ healthyMs }: Pass): number => periods.filter((ms) => ms <= healthyMs).length;
-  const best = new Map<string, Pass>();
-  const offer = (pass: Pass): void => {
+export function passesOf(fleet: FleetState, group: FleetGroup, now: number): GroupPasses {
+  const periods = canaryPeriodsOf(fleet, group.name);
+  const reached = ({ healthyMs }: CanaryPass): number => periods.filter((ms) => ms <= healthyMs).length;
+  const best = new Map<string, CanaryPass>();
+  const offer = (pass: CanaryPass): void => {
     // Only the latest unnamed update of each period matters, because it covers all earlier requests.
     const name = pass.version ?? pass.packages?.join(' ');
     const key = name ?? ` ${reached(pass)}`;
     const was = best.get(key);
-    const measure = (one: Pass): number => (name === undefined ? one.updatedAt : reached(one));
+    const measure = (one: CanaryPass): number => (name === undefined ? one.updatedAt : reached(one));
     if (was === undefined || measure(pass) > measure(was)) best.set(key, pass);
   };
   const failures = [...group.failures.values()];
@@ -101,7 +101,7 @@ export function passesOf(fleet: FleetState, group: FleetGroup, now: number): Pas
   }
   const all = [...best.values()].sort((a, b) => b.updatedAt - a.updatedAt);
   const kept = all.slice(0, passesMax);
-  const summary = (passes: readonly Pass[]): string =>
+  const summary = (passes: readonly CanaryPass[]): string =>
     passes
       .map((one) => `${one.updatedAt} ${reached(one)} ${one.version ?? one.packages}`)
       .sort()

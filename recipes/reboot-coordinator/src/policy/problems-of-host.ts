@@ -1,15 +1,15 @@
 /** Diagnoses a host's problems for the CLI, the console, metrics and webhooks. */
 import { localTimeText } from './calendar/shown-time.ts';
 import { removalTimeOf } from './departure.ts';
-import { type FleetHost, isQuarantined, isUnproven, useOf } from './fleet-host.ts';
-import { type Health, isHolding, type Phase, requestOf } from './records/phases.ts';
+import { type FleetHost, isQuarantined, isUnproven, availabilityOf } from './fleet-host.ts';
+import { type Health, holdsSlot, type Phase, requestOf } from './records/phases.ts';
 import type { AliveRecord, HostRecord, Order } from './records/records.ts';
 import { type GroupPolicy, policyDefaults } from './records/settings.ts';
 import { decodeHealth, decodePhase } from './records/stored-host.ts';
-import { hostWord, loopTexts } from './sentences.ts';
+import { hostWord, quarantineTexts } from './sentences.ts';
 import { refusedMachines, replacementHint } from './steps/refusals.ts';
-import { cloneAdvice, isLivingClone } from './steps/registration.ts';
-import { needsPerson } from './steps/unknown-need.ts';
+import { cloneAdvice, isActiveClone } from './steps/registration.ts';
+import { needsOperator } from './steps/unknown-need.ts';
 
 /**
  * A problem with a host, a group or the fleet. Its messages are human-readable and contain no
@@ -107,13 +107,13 @@ export function viewOf(host: FleetHost, policy: GroupPolicy | undefined): HostVi
  * A view has no session, so these stand in for an agent that has finished its soak period and one
  * that hasn't.
  */
-const provenAgent: AliveRecord = { bootId: '', instance: '' };
-const newAgent: AliveRecord = { ...provenAgent, session: '' };
+const soakedAgent: AliveRecord = { bootId: '', instance: '' };
+const newAgent: AliveRecord = { ...soakedAgent, session: '' };
 
 /** Returns whether the limits count the host as down. */
 export function isDown(host: HostView): boolean {
-  const agent = host.isUnproven ? newAgent : provenAgent;
-  const use = useOf({
+  const agent = host.isUnproven ? newAgent : soakedAgent;
+  const use = availabilityOf({
     record: host,
     revision: 0,
     phase: decodePhase(host),
@@ -132,13 +132,13 @@ export function hostProblems(host: HostView, now: number): readonly HostProblem[
   if (departure !== undefined) return [departure];
   const phase = decodePhase(host);
   return [
-    setbackOf(host, phase),
+    failureProblemOf(host, phase),
     quarantineOf(host),
     ...refusalsOf(host, now),
     absenceOf(host, phase),
     healthOf(host, phase, now),
-    blindnessOf(host, phase, now),
-    doubtOf(host, now),
+    reportingProblemOf(host, phase, now),
+    patchProblemOf(host, now),
     ...delaysOf(phase, now),
     host.hasNoChecks && noChecks,
   ].filter((one) => one !== undefined);
@@ -163,17 +163,17 @@ function departureOf({ leftAt: since, removalAt }: HostView): HostProblem | unde
   return { kind: 'left', since, why: 'its agent has stopped', cure, needsPerson: false };
 }
 
-function setbackOf(host: HostView, phase: Phase): HostProblem | undefined {
+function failureProblemOf(host: HostView, phase: Phase): HostProblem | undefined {
   if (!('failure' in phase)) return undefined;
   const kind = phase.kind === 'overdue' ? 'overdue' : 'failed';
   // Without a slot, the host is in service, but with another version than expected.
-  const cure = isHolding(phase) ? slotCureOf(host, phase) : undefined;
+  const cure = holdsSlot(phase) ? slotRemedyOf(host, phase) : undefined;
   return { kind, since: phase.since, why: phase.failure.reason, cure, needsPerson: true };
 }
 
 const repair = 'fix the host or the check';
 
-function slotCureOf(host: HostView, phase: Phase): string {
+function slotRemedyOf(host: HostView, phase: Phase): string {
   const [{ via, isAlive, unfit }, id] = [host, hostWord(host)];
   if (via !== 'agent')
     return `check its console, and only if it cannot be recovered, run: lockstep reboot release ${id} --reason WHY`;
@@ -187,7 +187,7 @@ function slotCureOf(host: HostView, phase: Phase): string {
 
 function quarantineOf(host: HostView): HostProblem | undefined {
   if (!host.isQuarantined) return undefined;
-  return { kind: 'quarantined', since: host.since, ...loopTexts(host), needsPerson: true };
+  return { kind: 'quarantined', since: host.since, ...quarantineTexts(host), needsPerson: true };
 }
 
 function refusalsOf(host: HostView, now: number): HostProblem[] {
@@ -206,7 +206,7 @@ function refusalsOf(host: HostView, now: number): HostProblem[] {
   if (machines.length === 0)
     return [refusal(refusedAt, 'another machine with the same ID was rejected')];
   const clones = machines
-    .filter((machine) => isAlive && isLivingClone(machine, now))
+    .filter((machine) => isAlive && isActiveClone(machine, now))
     .map(({ at: since, clone, bootId }): HostProblem => {
       const why = `machine ${clone?.name} (boot ${bootId}) has the same ID, so it is neither rebooted nor counted`;
       const cure = `on that machine, ${cloneAdvice}`;
@@ -226,7 +226,7 @@ function refusalsOf(host: HostView, now: number): HostProblem[] {
 function absenceOf(host: HostView, phase: Phase): HostProblem | undefined {
   if (host.isAlive) return undefined;
   const why = 'its agent is not responding';
-  if (isHolding(phase)) return { kind: 'absent', why, needsPerson: false };
+  if (holdsSlot(phase)) return { kind: 'absent', why, needsPerson: false };
   const cure = `start the agent, or if the host is gone, run: lockstep reboot decommission ${hostWord(host)}`;
   return { kind: 'absent', why, cure, needsPerson: true };
 }
@@ -240,7 +240,7 @@ function healthOf(host: HostView, phase: Phase, now: number): HostProblem | unde
   if (health.kind !== 'red') return undefined;
   const { cause, since, why } = health;
   const isRoutine = cause === 'returning' || now < (host.routineUntil ?? 0);
-  const needsPerson = !isHolding(phase) && !isRoutine;
+  const needsPerson = !holdsSlot(phase) && !isRoutine;
   if (cause !== 'check') return { kind: 'red', since, why, needsPerson };
   return { kind: 'red', since, why: `a check is failing: ${why}`, cure: repair, needsPerson };
 }
@@ -257,7 +257,7 @@ function whyUnverified({ isDrained }: HostView, health: Health): string {
 const fleetLockSilenceMs = 60 * 24 * 3_600_000;
 
 /** Returns why the host might need a reboot without reporting it. */
-function blindnessOf(host: HostView, phase: Phase, now: number): HostProblem | undefined {
+function reportingProblemOf(host: HostView, phase: Phase, now: number): HostProblem | undefined {
   if (host.hidesFaults) {
     const why = 'its agent is too old to report failing sources';
     return { kind: 'old-agent', why, cure: 'upgrade the agent to 1.1 or later', needsPerson: true };
@@ -270,12 +270,12 @@ function blindnessOf(host: HostView, phase: Phase, now: number): HostProblem | u
   return { kind: 'silent', since, why, cure, needsPerson: true };
 }
 
-function doubtOf({ unknownNeed: need }: HostView, now: number): HostProblem | undefined {
+function patchProblemOf({ unknownNeed: need }: HostView, now: number): HostProblem | undefined {
   if (need === undefined) return undefined;
   const { cause, since, why } = need;
   const isOutdated = cause === 'outdated' || cause === 'only-balancer';
   const kind = isOutdated ? 'outdated' : cause === 'no-balancer' ? cause : 'cannot-tell';
-  return { kind, since, why, needsPerson: needsPerson(need, now) };
+  return { kind, since, why, needsPerson: needsOperator(need, now) };
 }
 
 /** The kinds of problems that an agent reports about its host's need for a reboot. */
@@ -289,7 +289,7 @@ function delaysOf(phase: Phase, now: number): HostProblem[] {
   const { at = now, gaveBack } = requestOf(phase) ?? {};
   const problems: HostProblem[] = [];
   if (gaveBack !== undefined)
-    problems.push({ kind: 'gave-back', why: gaveBack, needsPerson: !isHolding(phase) });
+    problems.push({ kind: 'gave-back', why: gaveBack, needsPerson: !holdsSlot(phase) });
   if (now - at >= policyDefaults.longWaitMs) {
     const why = 'it has been waiting too long to reboot';
     problems.push({ kind: 'long-wait', since: at, why, needsPerson: true });

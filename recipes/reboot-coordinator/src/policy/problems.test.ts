@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Fleet } from './fleet.ts';
-import { useOf } from './fleet-host.ts';
+import { availabilityOf } from './fleet-host.ts';
 import { isDown, type Problem, problemText } from './problems-of-host.ts';
 import { FleetKeys } from './records/keys.ts';
 import { statusOf } from './status.ts';
@@ -43,7 +43,7 @@ function kindsOf(problems: readonly Problem[] = []): string {
   return problems.map(({ kind, needsPerson }) => kind + (needsPerson ? '!' : '')).join(' ');
 }
 
-function doubt(cause: string | undefined, ageMs = 0): Host {
+function withUnknownNeed(cause: string | undefined, ageMs = 0): Host {
   return { unknownNeed: { since: now - ageMs, why: 'it says so', cause } };
 }
 
@@ -77,11 +77,11 @@ const ofHosts: readonly (readonly [string, Host, kinds: string, 'down'?])[] = [
   ['has a clone', refused(twin), 'clone!'],
   ['had a clone', refused({ ...twin, seenAt: now - dayMs }), ''],
   ['is gone and has a clone', { ...refused(twin), ...away }, 'refused! absent!', 'down'],
-  ['has a broken source', doubt(undefined), 'cannot-tell!'],
-  ['has begun to install', doubt('installing', 59 * minuteMs), 'cannot-tell'],
-  ['installs for an hour', doubt('installing', 60 * minuteMs), 'cannot-tell!'],
-  ['runs an old kernel', doubt('outdated'), 'outdated!'],
-  ['waits for its balancer', doubt('no-balancer'), 'no-balancer'],
+  ['has a broken source', withUnknownNeed(undefined), 'cannot-tell!'],
+  ['has begun to install', withUnknownNeed('installing', 59 * minuteMs), 'cannot-tell'],
+  ['installs for an hour', withUnknownNeed('installing', 60 * minuteMs), 'cannot-tell!'],
+  ['runs an old kernel', withUnknownNeed('outdated'), 'outdated!'],
+  ['waits for its balancer', withUnknownNeed('no-balancer'), 'no-balancer'],
   ['gave its slot back', { ...waiting, request: { ...request, gaveBack: 'x' } }, 'gave-back!'],
   ['waits for a week', { ...waiting, request: { ...request, at: now - 7 * dayMs } }, 'long-wait!'],
   ['used FleetLock 60 days ago', { ...fleetLock, since: now - 60 * dayMs }, ''],
@@ -94,7 +94,7 @@ for (const [what, host, kinds, down] of ofHosts) {
     const status = statusOf(fleet, { now }).hosts[0] ?? assert.fail();
     assert.equal(kindsOf(status.problems), kinds);
     assert.equal(isDown(status), down !== undefined);
-    assert.equal(useOf(fleet.hosts.get('h0') ?? assert.fail()) === 'lost', down !== undefined);
+    assert.equal(availabilityOf(fleet.hosts.get('h0') ?? assert.fail()) === 'lost', down !== undefined);
   });
 }
 

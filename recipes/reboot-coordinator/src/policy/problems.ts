@@ -3,19 +3,19 @@ import type { Fleet } from './fleet.ts';
 import type { FleetGroup } from './fleet-group.ts';
 import { type FleetHost, nameOf } from './fleet-host.ts';
 import { type HostProblem, hostProblems, type Problem, viewOf } from './problems-of-host.ts';
-import type { AliveRecord, Undelivered } from './records/records.ts';
+import type { AliveRecord, DeliveryFailure } from './records/records.ts';
 import { type BlockKind, waitSentence } from './rules/block.ts';
 import type { Circumstances } from './rules/circumstances.ts';
-import { type Reasons, reasonsIn } from './rules/decision.ts';
+import { type WaitReasons, reasonsIn } from './rules/decision.ts';
 import { openBreaker } from './rules/group-blocks.ts';
-import { fleetBlocks } from './rules/rules.ts';
-import { type Obstruction, obstructionOf, standstillsOf } from './standstill.ts';
-import { stopCure, stopReason } from './stop-text.ts';
+import { fleetWaitReasons } from './rules/rules.ts';
+import { type StallCause, stallCauseOf, standstillsOf } from './standstill.ts';
+import { blockRemedy, failuresText } from './stop-text.ts';
 import { blocksInEffect } from './version-holds.ts';
 
 export interface GroupProblem
   extends Problem<'breaker-open' | 'stands-still' | 'undeclared' | 'unseen-balancer'>,
-    Obstruction {
+    StallCause {
   /** The ID and name of the host that this problem has delayed the longest. */
   readonly host?: string | undefined;
   readonly name?: string | undefined;
@@ -27,7 +27,7 @@ export interface GroupProblem
 
 export interface FleetProblem
   extends Problem<'version-stopped' | 'stands-still' | 'undelivered'>,
-    Obstruction {
+    StallCause {
   readonly block?: BlockKind | undefined;
   readonly version?: string | undefined;
 }
@@ -37,7 +37,7 @@ export function groupProblems(
   fleet: Fleet,
   group: FleetGroup,
   what: Circumstances,
-  explain: () => Reasons = () => reasonsIn(fleet, group, what),
+  explain: () => WaitReasons = () => reasonsIn(fleet, group, what),
 ): readonly GroupProblem[] {
   const standstills = standstillsOf(group, explain).map(
     ({ block, names, ...first }): GroupProblem => {
@@ -46,7 +46,7 @@ export function groupProblems(
         kind: 'stands-still',
         ...first,
         why: waitSentence(names, block),
-        ...obstructionOf(fleet, block, fleet.hosts.get(first.host), what.now),
+        ...stallCauseOf(fleet, block, fleet.hosts.get(first.host), what.now),
         block: kind,
         ...(version !== undefined && { version }),
       };
@@ -93,9 +93,9 @@ function unseenBalancerOf({ name, policy, hosts }: FleetGroup): GroupProblem | u
   };
   if (policy?.balancers?.length) {
     const old = askedBy(undefined);
-    const cure = 'upgrade and restart that agent';
+    const remedy = 'upgrade and restart that agent';
     return (
-      old && problem(`the agent on ${nameOf(old)} is too old to read HAProxy's stats page`, cure)
+      old && problem(`the agent on ${nameOf(old)} is too old to read HAProxy's stats page`, remedy)
     );
   }
   const unseen =
@@ -110,11 +110,11 @@ function unseenBalancerOf({ name, policy, hosts }: FleetGroup): GroupProblem | u
 /** Returns what is wrong with a fleet as a whole. */
 export function fleetProblems(fleet: Fleet, what: Circumstances): readonly FleetProblem[] {
   const inEffect = blocksInEffect(fleet);
-  const stops = [...fleet.blockedVersions].map((version): FleetProblem => {
+  const blocked = [...fleet.blockedVersions].map((version): FleetProblem => {
     const stop = fleet.versions.stopOf(version, what.now);
     // This time stays the same when the block is recorded.
     const since = stop.failures?.[0]?.at ?? stop.at;
-    const [why, cure] = [stopReason(fleet, stop, version), stopCure(fleet, stop, version)];
+    const [why, cure] = [failuresText(fleet, stop, version), blockRemedy(fleet, stop, version)];
     return {
       kind: 'version-stopped',
       version,
@@ -124,20 +124,20 @@ export function fleetProblems(fleet: Fleet, what: Circumstances): readonly Fleet
       needsPerson: inEffect.has(version),
     };
   });
-  const standstills = fleetBlocks({ ...what, fleet })
+  const standstills = fleetWaitReasons({ ...what, fleet })
     .filter(({ isLasting }) => isLasting)
     .map((block): FleetProblem => {
       return {
         kind: 'stands-still',
         why: waitSentence([], block),
-        ...obstructionOf(fleet, block, undefined, what.now),
+        ...stallCauseOf(fleet, block, undefined, what.now),
         block: block.kind,
       };
     });
-  return [...[...fleet.undelivered.values()].map(undeliveredProblem), ...stops, ...standstills];
+  return [...[...fleet.undelivered.values()].map(undeliveredProblem), ...blocked, ...standstills];
 }
 
-function undeliveredProblem({ to, from, since, why, isDropped }: Undelivered): FleetProblem {
+function undeliveredProblem({ to, from, since, why, isDropped }: DeliveryFailure): FleetProblem {
   const what = isDropped
     ? `the webhook at ${to} is rejecting messages (${why}), so they are being dropped`
     : `${from || 'the sender'} cannot deliver to the webhook at ${to} (${why}), so messages are queued`;
@@ -147,14 +147,14 @@ function undeliveredProblem({ to, from, since, why, isDropped }: Undelivered): F
 }
 
 /** What is wrong with a group and with its hosts. */
-export interface Findings {
+export interface GroupDiagnosis {
   readonly group: FleetGroup;
   readonly ofGroup: readonly GroupProblem[];
   readonly ofHosts: readonly (HostProblem & { readonly host: FleetHost })[];
 }
 
 /** Returns the problems of each group, without the cost of a whole status. */
-export function findingsIn(fleet: Fleet, what: Circumstances): Findings[] {
+export function diagnoseGroups(fleet: Fleet, what: Circumstances): GroupDiagnosis[] {
   return [...fleet.groups.values()].map((group) => ({
     group,
     ofGroup: groupProblems(fleet, group, what),

@@ -3,12 +3,12 @@
  * it.
  */
 import type { FleetState } from './fleet-state.ts';
-import { healthyMsOf, periodsOf } from './passes.ts';
+import { healthyMsOf, canaryPeriodsOf } from './passes.ts';
 import type { FailureRecord, Stop } from './records/records.ts';
 import { policyDefaults } from './records/settings.ts';
-import { releasableOf } from './records/stops.ts';
+import { retestablePackages } from './records/stops.ts';
 
-export interface Release {
+export interface Unblock {
   /** The name of the block. */
   readonly version: string;
   readonly packages: readonly string[];
@@ -18,10 +18,10 @@ export interface Release {
 }
 
 /** Returns the next set of packages to unblock, if any. */
-export function dueRelease(fleet: FleetState, now: number): Release | undefined {
+export function nextUnblock(fleet: FleetState, now: number): Unblock | undefined {
   for (const [version, stop] of fleet.versions.recorded) {
     for (const failure of stop.failures ?? []) {
-      const packages = provenPackages(fleet, failure, now);
+      const packages = retestedPackages(fleet, failure, now);
       if (packages.length === 0) continue;
       const rest = {
         ...failure,
@@ -41,12 +41,12 @@ export function dueRelease(fleet: FleetState, now: number): Release | undefined 
   return undefined;
 }
 
-function provenPackages(fleet: FleetState, failure: FailureRecord, now: number): string[] {
+function retestedPackages(fleet: FleetState, failure: FailureRecord, now: number): string[] {
   const host = fleet.hosts.get(failure.host);
   const retesting = host?.record.retesting;
   if (host === undefined || retesting === undefined) return [];
-  const forMs = periodsOf(fleet, host.record.group).at(-1) ?? policyDefaults.canaryForMs;
+  const forMs = canaryPeriodsOf(fleet, host.record.group).at(-1) ?? policyDefaults.canaryForMs;
   const healthyMs = healthyMsOf(host, Math.max(retesting.since, failure.at), now) ?? -1;
   if (healthyMs < forMs) return [];
-  return releasableOf(failure).filter((one) => retesting.packages.includes(one));
+  return retestablePackages(failure).filter((one) => retesting.packages.includes(one));
 }

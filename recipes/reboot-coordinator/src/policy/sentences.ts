@@ -1,6 +1,6 @@
 /** Describes what has happened to hosts in plain English. */
 import { type FleetHost, isUnproven, nameOf } from './fleet-host.ts';
-import { isHolding } from './records/phases.ts';
+import { holdsSlot } from './records/phases.ts';
 import type { HostRecord } from './records/records.ts';
 
 const namedMax = 3;
@@ -45,7 +45,7 @@ function whyDown(host: FleetHost): readonly [one: string, several: string] {
     const { version } = phase.failure;
     return be(`overdue${version === undefined ? '' : ` after the update to ${version}`}`);
   }
-  if ('failure' in phase && isHolding(phase))
+  if ('failure' in phase && holdsSlot(phase))
     return [failedText(phase.failure.version), failedText(phase.failure.version, 'have')];
   if (record.via === 'agent' && alive === undefined)
     return ['is not responding', 'are not responding'];
@@ -61,7 +61,7 @@ function whyDown(host: FleetHost): readonly [one: string, several: string] {
  * Explains why a host in a reboot loop is quarantined. Resuming it without a fix would only restart
  * the loop.
  */
-export function loopTexts(host: HostRecord): { readonly why: string; readonly cure: string } {
+export function quarantineTexts(host: HostRecord): { readonly why: string; readonly cure: string } {
   const { boots = 0, cause = '' } = host.loop ?? {};
   return {
     why: `${boots} ${boots === 1 ? 'reboot' : 'reboots'} for ${cause} did not help`,

@@ -1,12 +1,12 @@
 import { hasLeft } from './departure.ts';
 import type { Fleet } from './fleet.ts';
 import type { FleetGroup } from './fleet-group.ts';
-import { type FleetHost, isUnproven, useOf } from './fleet-host.ts';
+import { type FleetHost, isUnproven, availabilityOf } from './fleet-host.ts';
 import { routineUntilOf } from './problems-of-host.ts';
-import { redOf } from './records/phases.ts';
+import { healthFailureOf } from './records/phases.ts';
 import type { Block, BlockKind } from './rules/block.ts';
-import type { Reasons } from './rules/decision.ts';
-import type { Usage } from './usage.ts';
+import type { WaitReasons } from './rules/decision.ts';
+import type { SlotUsage } from './usage.ts';
 
 /** A group has waiting hosts, and none of them can reboot until an operator intervenes. */
 export interface Standstill {
@@ -25,7 +25,7 @@ export interface Standstill {
  */
 export function standstillsOf(
   group: FleetGroup,
-  explain: () => Reasons,
+  explain: () => WaitReasons,
 ): (Standstill & { readonly names: readonly string[] })[] {
   if (group.usage.busy > 0) return [];
   const reasons = explain();
@@ -35,12 +35,12 @@ export function standstillsOf(
     const { id, name = id } = host.record;
     if (host.phase.kind !== 'waiting' || hasLeft(host)) continue;
     const { since, request } = host.phase;
-    const blocks = reasons.whyNot(host);
-    if (blocks.some(({ kind }) => kind === 'paused')) continue;
-    const block = blocks.find(({ isLasting }) => isLasting);
+    const waitReasons = reasons.whyNot(host);
+    if (waitReasons.some(({ kind }) => kind === 'paused')) continue;
+    const block = waitReasons.find(({ isLasting }) => isLasting);
     if (block === undefined) {
       // A host that reboots last waits for one of the others.
-      if (request.isLast && blocks.some(({ kind }) => kind === 'behind')) continue;
+      if (request.isLast && waitReasons.some(({ kind }) => kind === 'behind')) continue;
       return [];
     }
     const others = names.get(block.message) ?? [];
@@ -60,7 +60,7 @@ export function standstillsOf(
 }
 
 /** The cause of a lasting wait, and whether it is expected to clear on its own. */
-export interface Obstruction {
+export interface StallCause {
   readonly needsPerson: boolean;
   /** The ID of the host whose outage causes the wait. */
   readonly blockedBy?: string | undefined;
@@ -69,34 +69,34 @@ export interface Obstruction {
 }
 
 /** @param waiter undefined for a fleet-wide wait reason. */
-export function obstructionOf(
+export function stallCauseOf(
   fleet: Fleet,
   block: Block,
   waiter: FleetHost | undefined,
   now: number,
-): Obstruction {
-  const down = hostsBehind(fleet, block, waiter);
+): StallCause {
+  const down = hostsCausing(fleet, block, waiter);
   if (down.length === 0) return { needsPerson: true };
   const isRoutine = (host: FleetHost): boolean =>
     host.alive !== undefined &&
     !('failure' in host.phase) &&
     now < (routineUntilOf(host, fleet.group(host.record.group).policy) ?? 0);
-  const stuck = down.filter((host) => !isRoutine(host) && !isPassing(host));
+  const stuck = down.filter((host) => !isRoutine(host) && !isTransient(host));
   const [first] = [...stuck.filter(({ phase }) => 'failure' in phase), ...stuck];
   if (first !== undefined) return { needsPerson: true, blockedBy: first.record.id };
   return { needsPerson: false, ...(down.some(isRoutine) && { isRoutine: true }) };
 }
 
 /** Returns whether the host has just started, is returning to its load balancer, or has left. */
-function isPassing(host: FleetHost): boolean {
-  return isUnproven(host) || hasLeft(host) || redOf(host.health)?.cause === 'returning';
+function isTransient(host: FleetHost): boolean {
+  return isUnproven(host) || hasLeft(host) || healthFailureOf(host.health)?.cause === 'returning';
 }
 
-function hostsBehind(fleet: Fleet, block: Block, waiter: FleetHost | undefined): FleetHost[] {
+function hostsCausing(fleet: Fleet, block: Block, waiter: FleetHost | undefined): FleetHost[] {
   const { id = '', group = '', zone = '' } = waiter?.record ?? {};
   const hostsOf = (ids: readonly string[]): FleetHost[] =>
     ids.flatMap((one) => fleet.hosts.get(one) ?? []);
-  const lostIn = (usage: Usage | undefined): FleetHost[] =>
+  const lostIn = (usage: SlotUsage | undefined): FleetHost[] =>
     hostsOf(usage?.entries('lost', { ids: [id] }).map(([one]) => one) ?? []);
   switch (block.kind) {
     case 'full':
@@ -107,7 +107,7 @@ function hostsBehind(fleet: Fleet, block: Block, waiter: FleetHost | undefined):
       return lostIn(fleet.usage);
     case 'members':
       return [...fleet.members.values()].filter(
-        (host) => host.record.id !== id && useOf(host) === 'lost',
+        (host) => host.record.id !== id && availabilityOf(host) === 'lost',
       );
     case 'absent':
     case 'red':

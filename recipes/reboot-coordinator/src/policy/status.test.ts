@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { Fleet } from './fleet.ts';
 import type { FleetHost } from './fleet-host.ts';
-import { compareWaiting } from './host-queue.ts';
+import { compareEntries } from './host-queue.ts';
 import { FleetKeys } from './records/keys.ts';
 import { hostStates } from './records/records.ts';
 import { whyNot } from './rules/decision.ts';
@@ -53,5 +53,5 @@ test('statusOf returns the position of each host in the queue, and the same reas
 function positionOf(fleet: Fleet, { record }: FleetHost): number | undefined {
   const all = [...fleet.group(record.group).queues.values()].flatMap((queue) => [...queue]);
   const own = all.find(({ host }) => host === record.id);
-  return own && 1 + all.filter((one) => compareWaiting(one, own) < 0).length;
+  return own && 1 + all.filter((one) => compareEntries(one, own) < 0).length;
 }

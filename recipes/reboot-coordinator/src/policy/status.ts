@@ -1,5 +1,5 @@
 import type { Opening } from './calendar/schedule.ts';
-import { shownTimeZone } from './calendar/shown-time.ts';
+import { displayTimeZone } from './calendar/shown-time.ts';
 import type { Fleet } from './fleet.ts';
 import type { FleetGroup } from './fleet-group.ts';
 import type { FleetHost } from './fleet-host.ts';
@@ -16,9 +16,9 @@ import {
 } from './records/settings.ts';
 import type { Block } from './rules/block.ts';
 import type { Circumstances } from './rules/circumstances.ts';
-import { type Reasons, reasonsIn } from './rules/decision.ts';
-import { versionBlocks } from './rules/host-blocks.ts';
-import { fleetBlocks, groupBlocks } from './rules/rules.ts';
+import { type WaitReasons, reasonsIn } from './rules/decision.ts';
+import { versionWaitReasons } from './rules/host-blocks.ts';
+import { fleetWaitReasons, groupWaitReasons } from './rules/rules.ts';
 import { type Standstill, standstillsOf } from './standstill.ts';
 
 /** A host's record with derived fields, for display. */
@@ -111,9 +111,9 @@ export function statusOf(fleet: Fleet, what: Circumstances): FleetStatus {
     at: what.now,
     policy: fleet.policy,
     ...(fleet.paused && { paused: fleet.paused }),
-    blocks: fleetBlocks({ ...what, fleet }),
+    blocks: fleetWaitReasons({ ...what, fleet }),
     versionBlocks: [...new Set([...fleet.pausedVersions.keys(), ...fleet.blockedVersions])].flatMap(
-      (version) => versionBlocks(fleet, version, shownTimeZone([fleet.policy])),
+      (version) => versionWaitReasons(fleet, version, displayTimeZone([fleet.policy])),
     ),
     stoppedVersions: [...fleet.blockedVersions].map((version) => ({
       version,
@@ -145,21 +145,21 @@ function groupStatus(fleet: Fleet, group: FleetGroup, what: Circumstances): Grou
     isBreakerOpen,
     ...(paused === undefined ? {} : { paused }),
     ...(policy === undefined ? {} : { opening: group.opening(fleet.schedule, what.now) }),
-    timeZone: shownTimeZone([policy ?? {}, fleet.policy]),
-    blocks: groupBlocks({ ...what, fleet, group }),
+    timeZone: displayTimeZone([policy ?? {}, fleet.policy]),
+    blocks: groupWaitReasons({ ...what, fleet, group }),
     ...(policy !== undefined && group.isLimitHeldBack
-      ? { heldBack: heldBackText(group, policy) }
+      ? { heldBack: unconfirmedLimitText(group, policy) }
       : {}),
   };
 }
 
-function heldBackText({ name, usage }: FleetGroup, { limit }: GroupPolicy): string {
+function unconfirmedLimitText({ name, usage }: FleetGroup, { limit }: GroupPolicy): string {
   const count = showLimit(limit);
   const hosts = `${usage.agents} ${usage.agents === 1 ? 'host' : 'hosts'}${usage.agents < usage.hosts ? ' with an agent' : ''}`;
   return `the limit of ${count} is treated as 1 because the group has only ${hosts}; to confirm it, run: lockstep reboot groups set ${name} --yes`;
 }
 
-function hostStatus(group: FleetGroup, host: FleetHost, reasons: Reasons, now: number): HostStatus {
+function hostStatus(group: FleetGroup, host: FleetHost, reasons: WaitReasons, now: number): HostStatus {
   const view = viewOf(host, group.policy);
   const position = reasons.positionOf(host);
   return Object.assign(view, {

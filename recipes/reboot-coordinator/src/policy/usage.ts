@@ -11,17 +11,17 @@ import type { Limit } from './records/settings.ts';
  * - `silent`: it has no agent and hasn't requested a slot recently. It may be gone, so percentage
  *   limits exclude it.
  */
-export type HostUse = 'up' | 'busy' | 'lost' | 'asked' | 'silent';
+export type Availability = 'up' | 'busy' | 'lost' | 'asked' | 'silent';
 
 /** The hosts that a decision does not count. */
-export interface Ignored {
+export interface IgnoredHosts {
   readonly ids?: readonly string[] | undefined;
   /** Whether only busy hosts count. */
   readonly allDown?: boolean | undefined;
 }
 
 /** Counts the hosts that share a limit. */
-export class Usage {
+export class SlotUsage {
   hosts = 0;
   agents = 0;
   /** @deprecated Always 0: unhealthy hosts count as `lost`. */
@@ -37,7 +37,7 @@ export class Usage {
   /** The lost hosts whose agents were stopped permanently, and which will therefore be removed. */
   readonly #leaving = new Set<string>();
 
-  add({ id, name = id, via, leftAt, grant }: HostRecord, use: HostUse, by: 1 | -1): void {
+  add({ id, name = id, via, leftAt, grant }: HostRecord, use: Availability, by: 1 | -1): void {
     if (by === -1) this.#leaving.delete(id);
     else if (use === 'lost' && leftAt !== undefined && grant === undefined) this.#leaving.add(id);
     this.hosts += by;
@@ -54,24 +54,24 @@ export class Usage {
     return this.#names.lost.size;
   }
 
-  count(use: HostUse, { ids = [], allDown = false }: Ignored = {}): number {
+  count(use: Availability, { ids = [], allDown = false }: IgnoredHosts = {}): number {
     if (allDown && use !== 'busy') return 0;
     const names = this.#names[use];
     return names.size - ids.filter((id) => names.has(id)).length;
   }
 
   /** Returns how many of the lost hosts will be removed automatically. */
-  leaving({ ids = [] }: Ignored = {}): number {
+  leaving({ ids = [] }: IgnoredHosts = {}): number {
     return this.#leaving.size - ids.filter((id) => this.#leaving.has(id)).length;
   }
 
   /** Returns the IDs and names of these hosts, in no particular order. */
-  entries(use: HostUse, { ids = [] }: Ignored = {}): [id: string, name: string][] {
+  entries(use: Availability, { ids = [] }: IgnoredHosts = {}): [id: string, name: string][] {
     return [...this.#names[use]].filter(([id]) => !ids.includes(id));
   }
 
   /** Returns the number of used slots. Up to `writeOff` lost hosts do not use up a slot. */
-  taken(writeOff: number, ignored?: Ignored): number {
+  taken(writeOff: number, ignored?: IgnoredHosts): number {
     return this.count('busy', ignored) + Math.max(0, this.count('lost', ignored) - writeOff);
   }
 
@@ -79,7 +79,7 @@ export class Usage {
     return slotsOf(limit, this.hosts - this.#names.silent.size);
   }
 
-  isFull(limit: Limit | undefined, writeOff: number, ignored?: Ignored): boolean {
+  isFull(limit: Limit | undefined, writeOff: number, ignored?: IgnoredHosts): boolean {
     return limit !== undefined && this.taken(writeOff, ignored) >= this.slots(limit);
   }
 }

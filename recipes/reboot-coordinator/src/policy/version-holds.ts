@@ -2,21 +2,21 @@
 import { hasLeft } from './departure.ts';
 import type { Fleet } from './fleet.ts';
 import type { FleetHost } from './fleet-host.ts';
-import { packagesOf } from './records/stops.ts';
-import { stoppedPackages, stoppedTarget } from './rules/host-blocks.ts';
+import { blockedPackagesOf } from './records/stops.ts';
+import { blockedPackages, blockedTarget } from './rules/host-blocks.ts';
 
 export function blocksWaitedForBy(fleet: Fleet, host: FleetHost): string[] {
   if (host.phase.kind !== 'waiting') return [];
   const what = { fleet, host, group: fleet.group(host.record.group), now: 0 };
-  const blocks = [...(stoppedTarget(what) ?? []), stoppedPackages(what)];
-  return blocks.flatMap((block) => block?.version ?? []);
+  const reasons = [...(blockedTarget(what) ?? []), blockedPackages(what)];
+  return reasons.flatMap((reason) => reason?.version ?? []);
 }
 
 export function blocksSkippedBy(fleet: Fleet, { record }: FleetHost): string[] {
   const skipped = record.unknownNeed?.skipped;
   if (skipped === undefined) return [];
   return [...fleet.blockedVersions].filter((version) =>
-    [version, ...packagesOf(fleet.versions.stopOf(version, 0))].some((one) =>
+    [version, ...blockedPackagesOf(fleet.versions.stopOf(version, 0))].some((one) =>
       skipped.includes(one),
     ),
   );

@@ -1,21 +1,21 @@
-import type { FailureRecord, Order, Stop, VersionHold } from './records/records.ts';
-import { areTooMany, decodeHolds, stopFor, widened } from './records/stops.ts';
+import type { FailureRecord, Order, Stop, VersionPauseRecord } from './records/records.ts';
+import { reachThreshold, decodeVersionPause, summarizeFailures, widenBlock } from './records/stops.ts';
 
 /** How many failures it takes to block a version. */
-export interface StopSettings {
+export interface BlockThresholds {
   readonly breakAfter: number;
   /** The number of failures that block a version, by canary group. */
   readonly canaries: ReadonlyMap<string, number>;
 }
 
 /** Tracks each version's pause, block and failures. */
-export class VersionStops {
+export class BlockedVersions {
   readonly paused = new Map<string, Order>();
   readonly recorded = new Map<string, Stop>();
   readonly #failures = new Map<string, Set<FailureRecord>>();
 
-  setHold(version: string, hold: VersionHold | undefined): void {
-    const { pause, stop } = hold === undefined ? noHolds : decodeHolds(hold);
+  setHold(version: string, hold: VersionPauseRecord | undefined): void {
+    const { pause, stop } = hold === undefined ? noPauseOrBlock : decodeVersionPause(hold);
     if (pause === undefined) this.paused.delete(version);
     else this.paused.set(version, pause);
     if (stop === undefined) this.recorded.delete(version);
@@ -33,16 +33,16 @@ export class VersionStops {
   }
 
   /** Returns the blocked versions, including those that aren't recorded yet. */
-  stopped({ breakAfter, canaries }: StopSettings): Set<string> {
+  stopped({ breakAfter, canaries }: BlockThresholds): Set<string> {
     const stopped = new Set(this.recorded.keys());
     for (const [version, failures] of this.#failures) {
       if (stopped.has(version)) continue;
       const all = [...failures];
       const isDue =
-        areTooMany(all, breakAfter) ||
+        reachThreshold(all, breakAfter) ||
         all.some(({ isFallback }) => isFallback === true) ||
         [...canaries].some(([name, most]) =>
-          areTooMany(
+          reachThreshold(
             all.filter(({ group }) => group === name),
             most,
           ),
@@ -55,8 +55,8 @@ export class VersionStops {
   /** Returns a blocked version's details, even if the block isn't recorded yet. */
   stopOf(version: string, now: number): Stop {
     const failures = this.#failures.get(version) ?? [];
-    return widened(this.recorded.get(version) ?? stopFor(failures, now), failures);
+    return widenBlock(this.recorded.get(version) ?? summarizeFailures(failures, now), failures);
   }
 }
 
-const noHolds = { pause: undefined, stop: undefined };
+const noPauseOrBlock = { pause: undefined, stop: undefined };

@@ -15,9 +15,9 @@ export class HostRefusedError extends LockstepError {
  * Returns the message for an error that will be retried. If access was denied, it names the
  * permissions that the user needs.
  */
-export function troubleText(
+export function retryErrorText(
   error: Error,
-  rights = 'read and write access to all keys that start with the fleet name ("reboot")',
+  permissions = 'read and write access to all keys that start with the fleet name ("reboot")',
 ): string {
   const { message } = error;
   if (error instanceof UnauthenticatedError) {
@@ -27,5 +27,5 @@ export function troubleText(
   }
   // The error names a different key on each attempt, and the log only suppresses identical
   // messages.
-  return error instanceof DeniedError ? `permission denied: the user needs ${rights}` : message;
+  return error instanceof DeniedError ? `permission denied: the user needs ${permissions}` : message;
 }

@@ -4,7 +4,7 @@ import type { Circumstances } from '../policy/rules/circumstances.ts';
 /**
  * The maximum difference between the clocks of this machine and the member. Beyond it, windows are treated as closed.
  */
-const apartMsMax = 60_000;
+const skewMsMax = 60_000;
 const syncEveryMs = 60_000;
 
 /**
@@ -45,7 +45,7 @@ export class FleetClock {
    */
   get error(): string | undefined {
     const apart = this.#offset === undefined ? 0 : this.#client.clock.wall() - this.now();
-    if (Math.abs(apart) <= apartMsMax) return undefined;
+    if (Math.abs(apart) <= skewMsMax) return undefined;
     const seconds = Math.round(Math.abs(apart) / 1000);
     return `${seconds} s ${apart > 0 ? 'ahead of' : 'behind'} the store's`;
   }

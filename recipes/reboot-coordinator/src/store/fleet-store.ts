@@ -43,7 +43,7 @@ export interface PoliciesOptions extends CallOptions {
   readonly onUnreadable?: ((group: string, why: string) => void) | undefined;
 }
 
-export interface Written {
+export interface WrittenHost {
   readonly isWritten: true;
   readonly host: RegisteredHost;
   readonly revision: number;
@@ -52,7 +52,7 @@ export interface Written {
 /**
  * The result of a write. `isConditionFalse`: a condition of `StepOptions.if` failed; otherwise the record has changed.
  */
-export type Outcome = Written | { readonly isWritten: false; readonly isConditionFalse: boolean };
+export type WriteOutcome = WrittenHost | { readonly isWritten: false; readonly isConditionFalse: boolean };
 
 /** Reads and writes the records of a fleet. Each write of a host compares the revision of its record. */
 export class FleetStore {
@@ -131,7 +131,7 @@ export class FleetStore {
    * @throws any client error. After an AmbiguousError the step may have been written: read the
    * record.
    */
-  async write(kept: StoredHost, given: Step, options: StepOptions): Promise<Outcome> {
+  async write(kept: StoredHost, given: Step, options: StepOptions): Promise<WriteOutcome> {
     const step = withPlace(kept.host?.phase, kept.revision, given);
     const { if: conditions = [], ...rest } = options;
     const { id } = step.host;
@@ -157,7 +157,7 @@ export class FleetStore {
     { record, revision }: FleetHost,
     make: (host: RegisteredHost) => Step,
     options: Omit<StepOptions, 'by'>,
-  ): Promise<Outcome> {
+  ): Promise<WriteOutcome> {
     const host = decodeHost(record);
     return this.write({ host, revision }, make(host), { ...options, by: 'coordinator' });
   }
@@ -176,7 +176,7 @@ export class FleetStore {
     make: (kept: StoredHost) => Step | undefined,
     options: StepOptions,
     known?: StoredHost,
-  ): Promise<Written | undefined> {
+  ): Promise<WrittenHost | undefined> {
     // The cached record may be stale, so an error from `make` isn't conclusive.
     const guess = known && ifValid(() => make(known));
     const guessed = known && guess && (await this.write(known, guess, options));

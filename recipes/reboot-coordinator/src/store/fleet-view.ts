@@ -4,7 +4,7 @@ import { FleetKeys } from '../policy/records/keys.ts';
 import type { Block } from '../policy/rules/block.ts';
 import type { Circumstances } from '../policy/rules/circumstances.ts';
 import { whyNot } from '../policy/rules/decision.ts';
-import { troubleText } from './errors.ts';
+import { retryErrorText } from './errors.ts';
 import { FleetClock } from './fleet-clock.ts';
 import { FleetFeed } from './fleet-feed.ts';
 import { MemberHealth } from './member-health.ts';
@@ -73,7 +73,7 @@ export class FleetView {
       await this.#feed.follow(
         () => this.#recordContact(),
         signal,
-        (error) => this.#onTrouble(troubleText(error)),
+        (error) => this.#onTrouble(retryErrorText(error)),
       );
     } catch (error) {
       if (!signal.aborted) throw error;

@@ -64,7 +64,7 @@ export async function memberFaultOf(
 }
 
 /** Returns whether a host that runs a store member is waiting. Otherwise the members need not be checked. */
-export function asksForMember(fleet: Fleet): boolean {
+export function isMemberWaiting(fleet: Fleet): boolean {
   return [...fleet.members.values()].some(({ phase }) => phase.kind === 'waiting');
 }
 
@@ -85,7 +85,7 @@ export class MemberHealth {
    * Returns undefined without a check while no host that runs a store member is waiting. @throws the signal's reason.
    */
   async faultFor(fleet: Fleet, signal: AbortSignal): Promise<string | undefined> {
-    if (!asksForMember(fleet)) return undefined;
+    if (!isMemberWaiting(fleet)) return undefined;
     const at = this.#client.clock.now();
     if (this.#last === undefined || at - this.#last.at >= memberCheckMs) {
       this.#last = { at, fault: await memberFaultOf(this.#client, { signal }) };

@@ -48,11 +48,11 @@ export async function writeWebhooks(
   await client.txn({ success: [change, row] }, call);
   // Delivery failures for the old URLs no longer matter, and the next message will test the new
   // ones.
-  await client.delete({ prefix: keys.allUndelivered }, call).catch(unlessDenied);
+  await client.delete({ prefix: keys.allUndelivered }, call).catch(ignoreDenied);
 }
 
 /** A custom role may lack permission to access the delivery failure records. */
-export function unlessDenied(error: unknown): void {
+export function ignoreDenied(error: unknown): void {
   if (!(error instanceof DeniedError)) throw error;
 }
 

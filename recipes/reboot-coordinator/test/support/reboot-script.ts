@@ -6,10 +6,10 @@ import { type RegisteredHost, slotOf } from '../../src/policy/records/phases.ts'
 import { decodeHost, encodeHost } from '../../src/policy/records/stored-host.ts';
 import { decide, whyNot } from '../../src/policy/rules/decision.ts';
 import { statusOf } from '../../src/policy/status.ts';
-import { dueOf } from '../../src/policy/steps/deadlines.ts';
-import { fit } from '../../src/policy/steps/health.ts';
-import { registered } from '../../src/policy/steps/registration.ts';
-import { requested, withdrawn, withPlace } from '../../src/policy/steps/requests.ts';
+import { expiredSlots } from '../../src/policy/steps/deadlines.ts';
+import { recordHealth } from '../../src/policy/steps/health.ts';
+import { registerHost } from '../../src/policy/steps/registration.ts';
+import { requestReboot, withdrawRequest, withPlace } from '../../src/policy/steps/requests.ts';
 import * as slots from '../../src/policy/steps/slots.ts';
 import type { Step } from '../../src/policy/steps/step.ts';
 
@@ -59,7 +59,7 @@ export class RebootScript {
           ...(zone && { zone }),
           ...(member && { member }),
         } as const;
-        this.#write(registered(undefined, facts, this.#now));
+        this.#write(registerHost(undefined, facts, this.#now));
         if (via === 'agent') this.#put(`reboot/alive/${id}`, { bootId: '1', instance: '1' });
       }
     },
@@ -70,13 +70,13 @@ export class RebootScript {
     red: (command) => {
       const when = { session: '', at: this.#now };
       for (const id of command.words())
-        this.#write(fit(this.#host(id), { cause: 'check', why: 'it answers 500' }, when));
+        this.#write(recordHealth(this.#host(id), { cause: 'check', why: 'it answers 500' }, when));
     },
     ask: (command) => {
       const target = command.option('target');
       const reason = command.option('reason') ?? 'an update';
       for (const id of command.words()) {
-        const step = requested(
+        const step = requestReboot(
           this.#host(id),
           { reason, origin: 'source', ...(target && { target }) },
           this.#now,
@@ -117,22 +117,22 @@ export class RebootScript {
     members: (command) => {
       this.#memberFault = command.words().join(' ') || undefined;
     },
-    begin: (command) => this.#step(command, (now, id) => slots.draining(now, id, this.#now)),
-    leave: (command) => this.#step(command, (now, id) => slots.rebooting(now, id, this.#now)),
+    begin: (command) => this.#step(command, (now, id) => slots.markDraining(now, id, this.#now)),
+    leave: (command) => this.#step(command, (now, id) => slots.markRebooting(now, id, this.#now)),
     back: (command) =>
       this.#step(command, (now, grant) =>
-        slots.verifying(now, {
+        slots.markVerifying(now, {
           grant,
           at: this.#now,
           bootId: command.option('boot') ?? '2',
           version: 'v2',
         }),
       ),
-    done: (command) => this.#step(command, (now, id) => slots.finished(now, id, this.#now)),
+    done: (command) => this.#step(command, (now, id) => slots.markDone(now, id, this.#now)),
     fail: (command) => {
       const isInService = command.option('serves') === 'yes';
       this.#step(command, (now, grant) =>
-        slots.failed(now, {
+        slots.markFailed(now, {
           grant,
           at: this.#now,
           reason: 'it is broken',
@@ -141,15 +141,15 @@ export class RebootScript {
         }),
       );
     },
-    release: (command) => this.#step(command, (now) => slots.released(now, this.#now, 'gone')),
+    release: (command) => this.#step(command, (now) => slots.releaseSlot(now, this.#now, 'gone')),
     settle: (command) => {
       const id = command.word('a host');
-      const step = withdrawn(this.#host(id), this.#now);
+      const step = withdrawRequest(this.#host(id), this.#now);
       if (step !== undefined) this.#write(step);
     },
     decide: () => this.#decide(),
     due: () => {
-      const due = dueOf(this.#fleet, this.#now);
+      const due = expiredSlots(this.#fleet, this.#now);
       for (const { host, step } of due.now) {
         this.#print(`${host.record.id}: ${step.kind}, ${step.reason}`);
         this.#write(step);
@@ -192,7 +192,7 @@ export class RebootScript {
       const { rebootBy } = times;
       const until = rebootBy === undefined ? '' : `, reboot by ${this.#time(rebootBy)}`;
       this.#print(`${host.record.id} gets ${id}, start by ${this.#time(times.startBy)}${until}`);
-      this.#write(slots.granted(decodeHost(host.record), { id, at: this.#now, ...times }));
+      this.#write(slots.grantSlot(decodeHost(host.record), { id, at: this.#now, ...times }));
       const pace = { grantedAt: this.#now };
       this.#put(this.#keys.pace(host.record.group), pace);
       this.#put(this.#keys.fleetPace, pace);

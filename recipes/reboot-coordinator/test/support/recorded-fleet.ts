@@ -16,14 +16,14 @@ export interface SharedLimit {
   /** The number of hosts that may be down concurrently. */
   readonly downMax: number;
   /** Set after a recent policy change that permits more hosts, but only after a delay. */
-  readonly slowed?: Slowed | undefined;
+  readonly slowed?: DelayedRaise | undefined;
 }
 
 /**
  * If more than `downMax` hosts are down, at most one may have been granted its slot since the
  * change.
  */
-export interface Slowed {
+export interface DelayedRaise {
   readonly downMax: number;
   /** The slots that were held at the time of the change. */
   readonly held: ReadonlySet<string>;
@@ -49,7 +49,7 @@ interface AllowanceChange {
  * For this long, a change that lets several more hosts go down lets only one more go, because it
  * may be a typo. A coordinator may see the change a few seconds before the monitor does.
  */
-const slowedMs = 5 * 60_000 - 5_000;
+const raiseDelayMs = 5 * 60_000 - 5_000;
 
 const readMs = 2_000;
 
@@ -60,7 +60,7 @@ export class RecordedFleet {
   readonly #groups = new Map<string, GroupPolicy>();
   #policy: FleetPolicy = {};
   /** Requests to reboot now. */
-  readonly #orders = new Map<string, Order>();
+  readonly #manualReboots = new Map<string, Order>();
   readonly #failures = new Map<string, FailureRecord>();
   /** The keys of pauses and open breakers. */
   readonly #stops = new Set<string>();
@@ -84,7 +84,7 @@ export class RecordedFleet {
     }
     if (what?.kind === 'group') setOrDelete(this.#groups, what.group, json);
     if (what?.kind === 'failure') setOrDelete(this.#failures, key, json);
-    if (what?.kind === 'now') setOrDelete(this.#orders, what.host, json);
+    if (what?.kind === 'now') setOrDelete(this.#manualReboots, what.host, json);
     if (value === undefined) this.#stops.delete(key);
     else if (key.startsWith(this.keys.pauses) || key.startsWith(this.keys.breakers))
       this.#stops.add(key);
@@ -131,10 +131,10 @@ export class RecordedFleet {
   }
 
   /** Returns the strictest rule that follows from the orders of the last minutes. */
-  #slowedBy(name: string, isIn: (host: HostRecord) => boolean, wallMs: number): Slowed | undefined {
-    let slowed: Slowed | undefined;
+  #slowedBy(name: string, isIn: (host: HostRecord) => boolean, wallMs: number): DelayedRaise | undefined {
+    let slowed: DelayedRaise | undefined;
     for (const change of this.#changes) {
-      if (change.name !== name || wallMs - change.atMs > slowedMs) continue;
+      if (change.name !== name || wallMs - change.atMs > raiseDelayMs) continue;
       const hosts = change.hosts.filter(isIn);
       const before = downMaxOf(change.before, hosts.length);
       const after = downMaxOf(change.after, hosts.length);
@@ -151,7 +151,7 @@ export class RecordedFleet {
 
   /** Returns whether the windows of the fleet and the group are open for a host. */
   isOpen({ id, group }: HostRecord, wallMs: number): boolean {
-    if (this.#orders.get(id)?.ignoresWindows === true) return true;
+    if (this.#manualReboots.get(id)?.ignoresWindows === true) return true;
     return [this.#policy, this.#groups.get(group) ?? {}].every((one) => isOpen(one, wallMs));
   }
 

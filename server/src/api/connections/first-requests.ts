@@ -5,7 +5,7 @@ import type { Duplex } from 'node:stream';
  * Times out connections that have not sent their first request. On shutdown, the member closes them
  * immediately, since no response is pending.
  */
-export class FirstRequests {
+export class FirstRequestTimers {
   readonly #waiting = new Map<Duplex, NodeJS.Timeout>();
 
   constructor(server: Server) {
@@ -15,8 +15,8 @@ export class FirstRequests {
   }
 
   /** Calls `onTimeout` if no complete request head arrives within `ms` milliseconds. */
-  expect(socket: Duplex, ms: number, late: () => void): void {
-    this.#waiting.set(socket, setTimeout(late, Math.max(0, ms)));
+  expect(socket: Duplex, ms: number, onTimeout: () => void): void {
+    this.#waiting.set(socket, setTimeout(onTimeout, Math.max(0, ms)));
     socket.once('close', () => this.received(socket));
   }
 

@@ -11,7 +11,7 @@ import type { Duplex } from 'node:stream';
 import { getHeapStatistics } from 'node:v8';
 import { limits, TableError } from '@lockstep/client/protocol';
 import type { ApiReadings, ProcessReadings } from '../../metrics/readings.ts';
-import { proofsOfHeader } from '../../service/auth/proofs.ts';
+import { parseAuthorization } from '../../service/auth/proofs.ts';
 import type { Caller } from '../../service/caller.ts';
 import type { Service } from '../../service/service.ts';
 import { type ConsoleFile, consolePage } from '../console/page.ts';
@@ -27,14 +27,14 @@ import { WebSocketApi } from '../json/ws/websocket-api.ts';
 import { metricsPage } from '../metrics/page.ts';
 import { ReceivedBytes } from '../received-bytes.ts';
 import { UnreadBytes } from '../unread-bytes.ts';
-import { FirstRequests } from './first-requests.ts';
+import { FirstRequestTimers } from './first-requests.ts';
 import { acceptAbsoluteTarget, HttpRequest, PipelinedRequests } from './http-request.ts';
 import { bind, checkedAddress, Listeners } from './listeners.ts';
 import { OriginGuard } from './origin.ts';
-import { type PlainRequests, PlainStreams } from './plain-streams.ts';
+import { type HttpHandlers, NonGrpcStreams } from './plain-streams.ts';
 import { ProtocolSwitch, requestTimeoutError } from './protocol-switch.ts';
 import { refuseSocket } from './refuse-socket.ts';
-import { readyEvent, TlsFront, type TlsFrontOptions } from './tls-front.ts';
+import { readyEvent, TlsServer, type TlsServerOptions } from './tls-front.ts';
 
 export interface ApisOptions {
   readonly service: Service;
@@ -126,11 +126,11 @@ export interface ClientPort {
   readonly port: number;
   readonly server: Server;
   readonly listeners: Listeners;
-  readonly firstRequests: FirstRequests;
+  readonly firstRequests: FirstRequestTimers;
   readonly early: EarlyRequests;
   /** HTTP/2 connections that wait for the etcd API. */
   readonly http2: SocketQueue;
-  readonly tls: TlsFront | undefined;
+  readonly tls: TlsServer | undefined;
   /** Closes a port for which {@link startApis} was not called. Never rejects. */
   close(): Promise<void>;
 }
@@ -139,13 +139,13 @@ export interface ClientPort {
  * The stall timeout while the shared budget for unread bytes is exhausted and other clients are
  * waiting.
  */
-const hurriedStallMs = 5_000;
+const overloadStallMs = 5_000;
 /** The longest interval between checks for silent and stalled connections. */
 const sweepMsMax = 500;
 /** How often request rates are sampled. */
-const ratesMs = 5_000;
+const rateSampleMs = 5_000;
 
-export type PortTls = Pick<TlsFrontOptions, 'source' | 'refused'>;
+export type PortTls = Pick<TlsServerOptions, 'source' | 'refused'>;
 
 /**
  * Binds the client port and holds its connections until {@link startApis}. With `tls`, accepts only TLS connections.
@@ -158,13 +158,13 @@ export async function openPort(
 ): Promise<ClientPort> {
   const settings = serverSettings(allowed);
   const { firstRequestMs: handshakeMs, handshakesMax } = allowed;
-  const front = tls && new TlsFront(settings, { ...tls, handshakeMs, handshakesMax });
+  const front = tls && new TlsServer(settings, { ...tls, handshakeMs, handshakesMax });
   const server = front?.server ?? createServer(settings);
   server.maxConnections = allowed.connectionsMax;
   server.timeout = allowed.stallMs;
   const http2 = new SocketQueue();
   const early = new EarlyRequests(server);
-  const firstRequests = new FirstRequests(server);
+  const firstRequests = new FirstRequestTimers(server);
   new ProtocolSwitch(server, {
     firstRequests,
     firstRequestMs: allowed.firstRequestMs,
@@ -269,7 +269,7 @@ export async function startApis(options: ApisOptions): Promise<Apis> {
   const wiring = { ...apis, responses, guard, service, commonNameOf };
   const { request, continueRequest } = connect(server, wiring);
   const status = new StatusPorts(serverSettings(allowed), request, port.tls);
-  const plain = new PlainStreams({ request, continueRequest }, allowed.stallMs);
+  const plain = new NonGrpcStreams({ request, continueRequest }, allowed.stallMs);
   const etcd = new EtcdApi({
     ...etcdApi,
     commonNameOf,
@@ -279,7 +279,7 @@ export async function startApis(options: ApisOptions): Promise<Apis> {
   port.http2.open((socket, begunAt) => etcd.accept(socket, begunAt));
   port.early.release();
   const timers = [
-    setInterval(service.startRequestHistory(), ratesMs),
+    setInterval(service.startRequestHistory(), rateSampleMs),
     setInterval(() => sweep({ ...apis, etcd }, responses, unsent, allowed), sweepMs),
   ];
   let stopped: Promise<void> | undefined;
@@ -326,7 +326,7 @@ function sweep(
   unsent: UnreadBytes,
   allowed: ApiLimits,
 ): void {
-  const stallMs = unsent.isUsedUp ? Math.min(hurriedStallMs, allowed.stallMs) : allowed.stallMs;
+  const stallMs = unsent.isUsedUp ? Math.min(overloadStallMs, allowed.stallMs) : allowed.stallMs;
   webSockets.sweep(Math.ceil(stallMs / sweepMsOf(allowed)));
   gateway.sweep(stallMs);
   etcd.sweep(stallMs);
@@ -345,7 +345,7 @@ interface Wiring {
 }
 
 /** Connects the APIs to the HTTP/1.1 server. The returned handlers also serve the status ports and HTTP/2. */
-function connect(server: Server, wiring: Wiring): PlainRequests {
+function connect(server: Server, wiring: Wiring): HttpHandlers {
   const { guard, http, gateway, webSockets, responses, service, commonNameOf } = wiring;
   const handle = (incoming: IncomingMessage, response: ServerResponse) => {
     responses.add(response);
@@ -384,9 +384,9 @@ function connect(server: Server, wiring: Wiring): PlainRequests {
       acceptAbsoluteTarget(incoming);
       guard.check(incoming, true);
       if (gateway.serves(incoming.url)) return gateway.upgrade(incoming, socket, head);
-      const proofs = proofsOfHeader(incoming.headers.authorization);
+      const presented = parseAuthorization(incoming.headers.authorization);
       const caller = service.authentication.identify({
-        ...proofs,
+        ...presented,
         commonName: commonNameOf?.(socket),
       });
       if (!(caller instanceof Promise)) return upgrade(caller);
@@ -451,12 +451,12 @@ const connectionsMax = 100;
 class StatusPorts {
   readonly #settings: ServerOptions;
   readonly #answer: RequestListener;
-  readonly #clientTls: TlsFront | undefined;
+  readonly #clientTls: TlsServer | undefined;
   readonly #servers: Server[] = [];
-  readonly #fronts: TlsFront[] = [];
+  readonly #tlsServers: TlsServer[] = [];
   readonly #others: Listener[] = [];
 
-  constructor(settings: ServerOptions, answer: RequestListener, clientTls: TlsFront | undefined) {
+  constructor(settings: ServerOptions, answer: RequestListener, clientTls: TlsServer | undefined) {
     this.#settings = settings;
     this.#answer = answer;
     this.#clientTls = clientTls;
@@ -487,12 +487,12 @@ class StatusPorts {
     if (this.#clientTls === undefined)
       throw new Error('no certificate is configured for the client port');
     const front = this.#clientTls.another(this.#settings);
-    this.#fronts.push(front);
+    this.#tlsServers.push(front);
     return front.server;
   }
 
   async close(): Promise<void> {
-    for (const front of this.#fronts) front.cut();
+    for (const front of this.#tlsServers) front.cut();
     const closed = [...this.#servers, ...this.#others].map(
       (server) => new Promise((resolve) => server.close(resolve)),
     );
@@ -519,8 +519,8 @@ function answerClientErrors(server: Server): void {
     // Browsers open connections in advance. An error response on an unused connection would be read as the response
     // to its next request.
     if (isUnused(error, socket)) socket.end(() => socket.destroy());
-    else if (last === undefined || canAnswer(last)) refuseSocket(socket, malformed(error));
-    else if (isLate(error) && last.headersSent && !last.writableFinished) {
+    else if (last === undefined || canAnswer(last)) refuseSocket(socket, malformedError(error));
+    else if (isTimeout(error) && last.headersSent && !last.writableFinished) {
       // The response was sent before the request body was complete. Node applies requestTimeout only once, so the
       // rest of the body would have no time limit.
       last.once('finish', () => (socket as Socket).destroySoon());
@@ -537,15 +537,15 @@ function canAnswer({ req, headersSent, writableFinished, socket }: ServerRespons
 
 /** The server listens on TCP, so every client is a Socket. */
 function isUnused(error: NodeJS.ErrnoException, socket: Duplex): boolean {
-  return isLate(error) && (socket as Socket).bytesRead === 0;
+  return isTimeout(error) && (socket as Socket).bytesRead === 0;
 }
 
-function isLate({ code }: NodeJS.ErrnoException): boolean {
+function isTimeout({ code }: NodeJS.ErrnoException): boolean {
   return code === 'ERR_HTTP_REQUEST_TIMEOUT';
 }
 
-function malformed(error: NodeJS.ErrnoException): TableError {
-  if (isLate(error)) return requestTimeoutError();
+function malformedError(error: NodeJS.ErrnoException): TableError {
+  if (isTimeout(error)) return requestTimeoutError();
   if (error.code === 'HPE_HEADER_OVERFLOW') {
     return new TableError(
       'request_too_large',

@@ -51,7 +51,7 @@ export class Listeners {
   }
 }
 
-interface Bound {
+interface BindResult {
   /** The bound address, host:port. */
   readonly bound: string;
   /** Listeners on further addresses of the host name. Close them with the server. */
@@ -63,7 +63,7 @@ interface Bound {
  * @param flag the command-line flag to name in error messages.
  * @throws Error if the address is malformed, in use or not local.
  */
-export async function bind(server: Listener, address: string, flag: string): Promise<Bound> {
+export async function bind(server: Listener, address: string, flag: string): Promise<BindResult> {
   const { host, port } = checkedAddress(address);
   try {
     const { bound, others } = await listenOnAll(server, host, port);
@@ -75,7 +75,7 @@ export async function bind(server: Listener, address: string, flag: string): Pro
 }
 
 /** Returns true if the error concerns the host, so that no other port would work either. */
-export function isAboutHost({ code = '' }: NodeJS.ErrnoException): boolean {
+export function isHostError({ code = '' }: NodeJS.ErrnoException): boolean {
   return ['ENOTFOUND', 'EAI_AGAIN', 'EADDRNOTAVAIL'].includes(code);
 }
 

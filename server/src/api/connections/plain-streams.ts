@@ -9,19 +9,19 @@ import { StallTimer } from '../../etcd/http2/stall-timer.ts';
 /** Concurrent streams per connection; each may buffer a whole response. */
 const streamsMax = 100;
 
-export interface PlainRequests {
+export interface HttpHandlers {
   readonly request: RequestListener;
   readonly continueRequest: RequestListener;
 }
 
 /** Passes the HTTP/2 requests that are not gRPC calls to the handlers for HTTP/1.1. */
-export class PlainStreams {
-  readonly #handlers: PlainRequests;
+export class NonGrpcStreams {
+  readonly #handlers: HttpHandlers;
   readonly #stallMs: number;
   readonly #open = new WeakMap<Socket, number>();
 
   /** @param stallMs time without progress after which a stream is reset. */
-  constructor(handlers: PlainRequests, stallMs: number) {
+  constructor(handlers: HttpHandlers, stallMs: number) {
     this.#handlers = handlers;
     this.#stallMs = stallMs;
   }

@@ -2,12 +2,12 @@ import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 import { TableError } from '@lockstep/client/protocol';
 import { preface } from '../../etcd/http2/frames.ts';
-import type { FirstRequests } from './first-requests.ts';
+import type { FirstRequestTimers } from './first-requests.ts';
 import { refuseSocket } from './refuse-socket.ts';
 import { readyEvent } from './tls-front.ts';
 
 export interface ProtocolSwitchOptions {
-  readonly firstRequests: FirstRequests;
+  readonly firstRequests: FirstRequestTimers;
   /** Time limit for the first request, from the start of the connection, in milliseconds. */
   readonly firstRequestMs: number;
   /** Returns when the TCP connection began, before any TLS handshake, by `performance.now()`. */

@@ -19,7 +19,7 @@ export interface TlsSource {
   refresh(): Promise<void>;
 }
 
-export interface TlsFrontOptions {
+export interface TlsServerOptions {
   readonly source: TlsSource;
   readonly handshakeMs: number;
   /** Concurrent handshakes; each further connection evicts one. A handshake costs far more CPU time than a request. */
@@ -36,9 +36,9 @@ interface Handshake {
 }
 
 /** An HTTPS server that limits concurrent handshakes, refuses plaintext connections and checks client certificates. */
-export class TlsFront {
+export class TlsServer {
   readonly server: Server;
-  readonly #options: TlsFrontOptions;
+  readonly #options: TlsServerOptions;
   /** Handshakes in progress by {@link connectionKey}, oldest first. */
   readonly #handshakes = new Map<string, Handshake>();
   /** Keys of the connections that have sent nothing, oldest first. */
@@ -47,7 +47,7 @@ export class TlsFront {
   readonly #begin: (raw: Socket) => void;
   #generation: number;
 
-  constructor(settings: ServerOptions, options: TlsFrontOptions) {
+  constructor(settings: ServerOptions, options: TlsServerOptions) {
     const { source, handshakeMs } = options;
     this.#options = options;
     this.#generation = source.generation;
@@ -66,19 +66,19 @@ export class TlsFront {
     server.off('connection', begin as (raw: Socket) => void);
     this.#begin = (raw) => begin.call(server, raw);
     // The server listens on TCP, so every connection is a Socket.
-    server.on('connection', (raw) => this.#take(raw as Socket));
+    server.on('connection', (raw) => this.#accept(raw as Socket));
     // Node's listener would write an HTTP response into the failed handshake.
     server.removeAllListeners('tlsClientError');
     server.on('tlsClientError', (error, socket) => {
       const reason = clientRefusal(error, socket);
       if (reason !== undefined) this.#refused(socket.remoteAddress, reason);
     });
-    server.on('secureConnection', (socket) => this.#secured(socket));
+    server.on('secureConnection', (socket) => this.#onSecure(socket));
   }
 
   /** Returns a server for another port with the same certificates, without HTTP/2. */
-  another(settings: ServerOptions): TlsFront {
-    return new TlsFront(settings, { ...this.#options, protocols: ['http/1.1'] });
+  another(settings: ServerOptions): TlsServer {
+    return new TlsServer(settings, { ...this.#options, protocols: ['http/1.1'] });
   }
 
   cut(): void {
@@ -90,7 +90,7 @@ export class TlsFront {
     return this.#begunAt.get(socket);
   }
 
-  #take(raw: Socket): void {
+  #accept(raw: Socket): void {
     raw.on('error', () => raw.destroy());
     const key = connectionKey(raw);
     if (key === undefined) {
@@ -139,7 +139,7 @@ export class TlsFront {
     this.#begin(raw);
   }
 
-  #secured(socket: TLSSocket): void {
+  #onSecure(socket: TLSSocket): void {
     const key = connectionKey(socket);
     const begunAt = this.#handshakes.get(key ?? '')?.begunAt;
     if (begunAt !== undefined) this.#begunAt.set(socket, begunAt);

@@ -50,7 +50,7 @@ const schemaWorker = {
   headers: { 'content-security-policy': "default-src 'none'; script-src 'unsafe-eval'" },
 };
 
-function protection(sockets: readonly string[]): Record<string, string> {
+function securityHeaders(sockets: readonly string[]): Record<string, string> {
   return {
     'content-security-policy': contentSecurityPolicy(sockets),
     'x-content-type-options': 'nosniff',
@@ -80,7 +80,7 @@ export function consolePage(
   members: readonly string[],
 ) => ConsoleAnswer | undefined {
   if (files === undefined) {
-    const headers = { ...protection([]), 'content-type': 'text/plain; charset=utf-8' };
+    const headers = { ...securityHeaders([]), 'content-type': 'text/plain; charset=utf-8' };
     const body = new TextEncoder().encode(notBuilt);
     return (path) => (path === '/' ? { status: 503, headers, body } : undefined);
   }
@@ -93,7 +93,7 @@ export function consolePage(
       .map((one) => `${scheme}://${one}`);
     const isGzip = acceptsGzip.test(request['accept-encoding'] ?? '');
     const headers = {
-      ...protection(sockets),
+      ...securityHeaders(sockets),
       ...(path === schemaWorker.path ? schemaWorker.headers : {}),
       etag: isGzip ? `W/${file.etag}` : file.etag,
       // Browsers revalidate each time, so that an upgrade takes effect immediately.

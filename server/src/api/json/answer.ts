@@ -16,7 +16,7 @@ import type { KeyValue, Stamped } from '../../store.ts';
 import { answerBytes, wirePair, wirePairs } from './keys.ts';
 import type { CallContext } from './methods/method.ts';
 
-export interface Answer<Reply, Result> {
+export interface ResultBuilder<Reply, Result> {
   /** Whether the request may have changed keys, so that its response cannot be refused any more. */
   readonly isWrite: boolean;
   /** Returns the estimated size of the result. @throws TableError if it is too large. */
@@ -29,10 +29,10 @@ export interface Answer<Reply, Result> {
  * Builds the result only once the connection can send it, so that a waiting response takes little
  * memory.
  */
-export function buildWhenRoom<Reply, Result>(
+export function buildWhenWritable<Reply, Result>(
   replied: Promise<Reply>,
   context: CallContext,
-  answer: Answer<Reply, Result>,
+  answer: ResultBuilder<Reply, Result>,
 ): Promise<Result> {
   return replied.then((reply) => {
     const bytes = answer.bytes(reply);
@@ -52,11 +52,11 @@ type ResultOf<Type extends OperationType> = Omit<
  * Builds the result of a key operation. A request that may have written cannot be refused, so an
  * oversized result omits its key-value pairs.
  */
-export function answerTo<Type extends OperationType>(
+export function resultBuilder<Type extends OperationType>(
   service: Pick<Service, 'header'>,
   type: Type,
   isWrite: boolean,
-): Answer<Stamped<ReplyTo<Type>>, ResultOf<Type>> {
+): ResultBuilder<Stamped<ReplyTo<Type>>, ResultOf<Type>> {
   const isTooLarge = (kvs: readonly KeyValue[], bytes: number): boolean =>
     kvs.length > 1 && bytes > limits.answerBytesMax;
   return {

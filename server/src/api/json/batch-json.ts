@@ -2,16 +2,16 @@ import { limits } from '@lockstep/client/protocol';
 import type { WatchBatch } from '../../store.ts';
 import { wireEvent } from './keys.ts';
 
-const wholes = new WeakMap<WatchBatch, string>();
-const isFragment = ',"fragment":true';
+const jsonCache = new WeakMap<WatchBatch, string>();
+const fragmentField = ',"fragment":true';
 const fragments = new WeakMap<WatchBatch, readonly string[]>();
 
 /** Protocol [W-32]: returns `"revision":...,"events":[...]` for a batch, encoded once for all connections. */
 export function batchJson(batch: WatchBatch): string {
-  let text = wholes.get(batch);
+  let text = jsonCache.get(batch);
   if (text === undefined) {
-    text = `${opening(batch)}${JSON.stringify(batch.events.map(wireEvent)).slice(1)}`;
-    wholes.set(batch, text);
+    text = `${jsonPrefix(batch)}${JSON.stringify(batch.events.map(wireEvent)).slice(1)}`;
+    jsonCache.set(batch, text);
   }
   return text;
 }
@@ -20,11 +20,11 @@ export function batchJson(batch: WatchBatch): string {
 export function joinedJson(batches: readonly WatchBatch[]): string {
   const [first] = batches as [WatchBatch];
   if (batches.length === 1) return batchJson(first);
-  const events = batches.map((batch) => batchJson(batch).slice(opening(batch).length, -1));
-  return `${opening(first)}${events.filter((text) => text !== '').join()}]`;
+  const events = batches.map((batch) => batchJson(batch).slice(jsonPrefix(batch).length, -1));
+  return `${jsonPrefix(first)}${events.filter((text) => text !== '').join()}]`;
 }
 
-function opening({ revision }: WatchBatch): string {
+function jsonPrefix({ revision }: WatchBatch): string {
   return `"revision":${revision},"events":[`;
 }
 
@@ -34,7 +34,7 @@ function opening({ revision }: WatchBatch): string {
  */
 export function batchFragments(batch: WatchBatch): readonly string[] {
   const whole = batchJson(batch);
-  if (whole.length <= limits.chunkBytesMax) return [batch.more ? whole + isFragment : whole];
+  if (whole.length <= limits.chunkBytesMax) return [batch.more ? whole + fragmentField : whole];
   let parts = fragments.get(batch);
   if (parts === undefined) {
     parts = split(batch);
@@ -48,8 +48,8 @@ function split(batch: WatchBatch): readonly string[] {
   let events: string[] = [];
   let bytes = 0;
   const close = (isLast: boolean): void => {
-    const more = isLast && !batch.more ? '' : isFragment;
-    parts.push(`${opening(batch)}${events.join()}]${more}`);
+    const more = isLast && !batch.more ? '' : fragmentField;
+    parts.push(`${jsonPrefix(batch)}${events.join()}]${more}`);
     events = [];
     bytes = 0;
   };

@@ -13,8 +13,8 @@ import { kvMethods } from './methods/kv.ts';
 import { leaseMethods } from './methods/lease.ts';
 import { maintenanceMethods } from './methods/maintenance.ts';
 import type { CallContext, Method, Methods } from './methods/method.ts';
-import { methodsFromRows } from './methods/plain.ts';
-import { ConnectionWatches, type WatchOutlet } from './watches.ts';
+import { deriveMethods } from './methods/plain.ts';
+import { ConnectionWatches, type NotificationSink } from './watches.ts';
 
 export class JsonApi {
   readonly service: Service;
@@ -25,13 +25,13 @@ export class JsonApi {
     this.service = service;
     this.unread = unread;
     const methods = {
-      ...methodsFromRows(service),
+      ...deriveMethods(service),
       ...kvMethods(service),
       ...leaseMethods(service),
       ...maintenanceMethods(service),
       ...authMethods(service),
     };
-    const all = service.forward === undefined ? methods : forwarding(methods, service.forward);
+    const all = service.forward === undefined ? methods : withForwarding(methods, service.forward);
     this.#methods = { ...all, 'kv.put': withTurns(all['kv.put']) };
   }
 
@@ -54,7 +54,7 @@ export class JsonApi {
     }
   }
 
-  openWatches(outlet: WatchOutlet): ConnectionWatches {
+  openWatches(outlet: NotificationSink): ConnectionWatches {
     return new ConnectionWatches(this.service, outlet);
   }
 
@@ -94,7 +94,7 @@ export function withTurns(put: Method<'kv.put'>): Method<'kv.put'> {
 }
 
 /** Returns methods that run only if `forward` has not taken the call. */
-function forwarding(methods: Methods, forward: Forward): Methods {
+function withForwarding(methods: Methods, forward: Forward): Methods {
   const methodOf =
     <Name extends UnaryMethodName>(name: Name): Method<Name> =>
     (params, store, context) =>

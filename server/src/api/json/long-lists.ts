@@ -16,7 +16,7 @@ async function inSlices<Item>(
   }
 }
 
-export async function mapInTurns<Item, Result>(
+export async function mapInSlices<Item, Result>(
   list: readonly Item[],
   convert: (item: Item) => Result,
 ): Promise<Result[]> {

@@ -11,7 +11,7 @@ import {
   type WatchTurnResult,
   wireFromBytes,
 } from '@lockstep/client/protocol';
-import type { Place, Standing } from '../../core/standing.ts';
+import type { Place, QueuePosition } from '../../core/standing.ts';
 import type { Caller } from '../../service/caller.ts';
 import type { Service } from '../../service/service.ts';
 import { WaitingEntries } from '../../service/turns.ts';
@@ -67,7 +67,7 @@ export class ConnectionTurns {
     place: Place,
     caller: Caller,
     linearizable: boolean,
-  ): Promise<Stamped<Standing>> {
+  ): Promise<Stamped<QueuePosition>> {
     const woken = (revision: number | undefined): void => this.#notify({ key, revision });
     return this.#turns.ask({ place, caller, linearizable, woken });
   }
@@ -87,7 +87,7 @@ function placeOf(wireKey: TurnNotice['key'], given: TurnRule): (createRevision: 
   });
 }
 
-function stateOf({ exists, ahead }: Standing): TurnState {
+function stateOf({ exists, ahead }: QueuePosition): TurnState {
   if (ahead !== undefined) return { turn: 'later', ahead: wireFromBytes(ahead) };
   return { turn: exists ? 'now' : 'never' };
 }

@@ -19,7 +19,7 @@ import { batchFragments, batchJson, joinedJson } from './batch-json.ts';
 import { requestRange } from './keys.ts';
 
 /** Sends the notifications of a connection's watches. Methods must not throw. */
-export interface WatchOutlet extends Pick<WatchSink, 'comparesHistory'> {
+export interface NotificationSink extends Pick<WatchSink, 'comparesHistory'> {
   /**
    * Returns false while the connection cannot accept events. Call {@link ConnectionWatches.resume}
    * once it can.
@@ -34,7 +34,7 @@ export interface WatchOutlet extends Pick<WatchSink, 'comparesHistory'> {
 /** The watches of one connection. Assigns watch ids and splits large revisions into fragments. */
 export class ConnectionWatches {
   readonly #service: Service;
-  readonly #outlet: WatchOutlet;
+  readonly #sink: NotificationSink;
   readonly #watches: Watches;
   readonly #fragmented = new Set<number>();
   readonly #parts = new RevisionParts<WatchBatch>();
@@ -42,9 +42,9 @@ export class ConnectionWatches {
   #lastChosenId = 0;
   #isClosed = false;
 
-  constructor(service: Service, outlet: WatchOutlet) {
+  constructor(service: Service, outlet: NotificationSink) {
     this.#service = service;
-    this.#outlet = outlet;
+    this.#sink = outlet;
     this.#watches = service.openWatches({
       comparesHistory: outlet.comparesHistory === true,
       ready: () => outlet.ready(),
@@ -169,17 +169,17 @@ export class ConnectionWatches {
     const isWhole = !batch.more && !this.#parts.has(ids);
     const whole = batchJson(batch);
     if (isWhole && (whole.length <= limits.chunkBytesMax || this.#fragmented.size === 0)) {
-      return this.#outlet.events(ids, batch.revision, whole);
+      return this.#sink.events(ids, batch.revision, whole);
     }
     const inFragments = ids.filter((id) => this.#fragmented.has(id));
     for (const part of inFragments.length === 0 ? [] : batchFragments(batch)) {
-      this.#outlet.events(inFragments, batch.revision, part);
+      this.#sink.events(inFragments, batch.revision, part);
     }
     const others = ids.filter((id) => !this.#fragmented.has(id));
-    if (isWhole && others.length > 0) this.#outlet.events(others, batch.revision, whole);
+    if (isWhole && others.length > 0) this.#sink.events(others, batch.revision, whole);
     for (const id of isWhole ? [] : others) {
       const parts = this.#parts.add(id, batch, batch.more);
-      if (parts !== undefined) this.#outlet.events([id], batch.revision, joinedJson(parts));
+      if (parts !== undefined) this.#sink.events([id], batch.revision, joinedJson(parts));
     }
   }
 }

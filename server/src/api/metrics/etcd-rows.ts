@@ -1,9 +1,9 @@
 import type { GrpcCallReading } from '../../metrics/readings.ts';
 import type { Labels } from './exposition.ts';
-import { flag, type Row } from './exposition.ts';
+import { flag, type Metric } from './exposition.ts';
 
 /** Metrics under etcd's names, so that dashboards and alerts for etcd work. */
-export const etcdRows: readonly Row[] = [
+export const etcdMetrics: readonly Metric[] = [
   {
     name: 'etcd_server_has_leader',
     type: 'gauge',

@@ -13,7 +13,7 @@ export interface Sample {
 }
 
 /** A metric with its samples, whose values are numbers, or {@link HistogramReading}s for a histogram. */
-export interface Family {
+export interface MetricFamily {
   readonly name: string;
   readonly type: 'counter' | 'gauge' | 'histogram';
   readonly help: string;
@@ -21,7 +21,7 @@ export interface Family {
 }
 
 /** Formats the metrics. Omits metrics without samples. */
-export function expose(families: readonly Family[]): string {
+export function formatMetrics(families: readonly MetricFamily[]): string {
   const lines: string[] = [];
   for (const { name, type, help, samples } of families) {
     if (samples.length === 0) continue;
@@ -76,7 +76,7 @@ export interface Readings extends MemberReadings {
   readonly etcd: { readonly etcdserver: string; readonly etcdcluster: string };
 }
 
-export interface Row<From = Readings> extends Omit<Family, 'samples'> {
+export interface Metric<From = Readings> extends Omit<MetricFamily, 'samples'> {
   read(readings: From): number | readonly Sample[];
 }
 

@@ -1,8 +1,8 @@
 import { unhealthyReasons } from '@lockstep/client/internal/base';
-import type { Row, Sample } from './exposition.ts';
+import type { Metric, Sample } from './exposition.ts';
 
 /** Metrics without a counterpart in etcd. */
-export const ownRows: readonly Row[] = [
+export const lockstepMetrics: readonly Metric[] = [
   {
     name: 'lockstep_build_info',
     type: 'gauge',

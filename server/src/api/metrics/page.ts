@@ -1,15 +1,15 @@
 import type { ProcessReadings } from '../../metrics/readings.ts';
-import { etcdRows } from './etcd-rows.ts';
-import type { Readings, Row } from './exposition.ts';
-import { contentType, expose, type Family } from './exposition.ts';
-import { ownRows } from './own-rows.ts';
-import { processRows } from './process-rows.ts';
+import { etcdMetrics } from './etcd-rows.ts';
+import type { Readings, Metric } from './exposition.ts';
+import { contentType, formatMetrics, type MetricFamily } from './exposition.ts';
+import { lockstepMetrics } from './own-rows.ts';
+import { processMetrics } from './process-rows.ts';
 
 /** Names, types and help texts of all metrics. */
-export const described: readonly Omit<Family, 'samples'>[] = [
-  ...etcdRows,
-  ...ownRows,
-  ...processRows,
+export const metricDescriptions: readonly Omit<MetricFamily, 'samples'>[] = [
+  ...etcdMetrics,
+  ...lockstepMetrics,
+  ...processMetrics,
 ];
 
 export interface MetricsPage {
@@ -20,14 +20,14 @@ export interface MetricsPage {
 /** @param process omits the process metrics if undefined. */
 export function metricsPage(readings: Readings, process: ProcessReadings | undefined): MetricsPage {
   const families = [
-    ...filled(etcdRows, readings),
-    ...filled(ownRows, readings),
-    ...(process === undefined ? [] : filled(processRows, process)),
+    ...collect(etcdMetrics, readings),
+    ...collect(lockstepMetrics, readings),
+    ...(process === undefined ? [] : collect(processMetrics, process)),
   ];
-  return { contentType, body: expose(families) };
+  return { contentType, body: formatMetrics(families) };
 }
 
-function filled<From>(rows: readonly Row<From>[], from: From): Family[] {
+function collect<From>(rows: readonly Metric<From>[], from: From): MetricFamily[] {
   return rows.map(({ name, type, help, read }) => {
     const values = read(from);
     return { name, type, help, samples: typeof values === 'number' ? [{ value: values }] : values };

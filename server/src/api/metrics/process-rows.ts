@@ -1,8 +1,8 @@
 import type { ProcessReadings } from '../../metrics/readings.ts';
-import type { Row } from './exposition.ts';
+import type { Metric } from './exposition.ts';
 
 /** Metrics of the process, mostly under the standard names of Prometheus clients. */
-export const processRows: readonly Row<ProcessReadings>[] = [
+export const processMetrics: readonly Metric<ProcessReadings>[] = [
   {
     name: 'lockstep_event_loop_delay_seconds',
     type: 'histogram',

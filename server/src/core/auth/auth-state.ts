@@ -1,5 +1,5 @@
 import type { AuthRole, AuthUser, AuthView } from '../model.ts';
-import { noRights, Rights } from './rights.ts';
+import { noPermissions, Permissions } from './rights.ts';
 
 /** The name of the user and of the role with all permissions. Both must exist to enable auth. */
 export const root = 'root';
@@ -19,7 +19,7 @@ export class AuthState implements AuthRecords, AuthView {
   readonly users: ReadonlyMap<string, AuthUser>;
   readonly roles: ReadonlyMap<string, AuthRole>;
   /** A cache, not part of the replicated state. */
-  readonly #rights = new Map<string, Rights>();
+  readonly #permissions = new Map<string, Permissions>();
 
   constructor({ enabled, revision, secret, users, roles }: AuthRecords) {
     this.enabled = enabled;
@@ -45,14 +45,14 @@ export class AuthState implements AuthRecords, AuthView {
     return [...this.roles.keys()].sort();
   }
 
-  rights(name: string): Rights {
-    const known = this.#rights.get(name);
+  rights(name: string): Permissions {
+    const known = this.#permissions.get(name);
     if (known !== undefined) return known;
     const user = this.users.get(name);
-    if (user === undefined) return noRights;
+    if (user === undefined) return noPermissions;
     const permissions = user.roles.flatMap((role) => this.roles.get(role)?.permissions ?? []);
-    const rights = new Rights(permissions, user.roles.includes(root));
-    this.#rights.set(name, rights);
+    const rights = new Permissions(permissions, user.roles.includes(root));
+    this.#permissions.set(name, rights);
     return rights;
   }
 }

@@ -1,7 +1,7 @@
 import { unreachable } from '../base/assert.ts';
 import type { AuthChange, AuthPermission, AuthRole, AuthUser, KeyRange } from '../model.ts';
 import { type AuthRecords, AuthState, initialAuth, root } from './auth-state.ts';
-import { isPermittable } from './rights.ts';
+import { isGrantable } from './rights.ts';
 
 export type AuthRefusal =
   | 'root_user_missing'
@@ -143,7 +143,7 @@ export class AuthTable {
   #roleGrantPermission(action: Action<'roleGrantPermission'>): AuthRefusal | undefined {
     const { permission } = action;
     if (permission === undefined) return 'permission_not_given';
-    if (!isPermittable(permission)) return 'invalid_auth_management';
+    if (!isGrantable(permission)) return 'invalid_auth_management';
     const role = this.#state.roles.get(action.role);
     if (role === undefined) return 'role_not_found';
     const others = role.permissions.filter((each) => !isSameRange(each, permission));

@@ -4,7 +4,7 @@ import type { ByteString, PermissionKind } from '@lockstep/client/protocol';
 import fc from 'fast-check';
 import { LeaseTable } from '../lease/lease-table.ts';
 import type { AuthPermission, KeyRange } from '../model.ts';
-import { isPermittable, noRights, Rights } from './rights.ts';
+import { isGrantable, noPermissions, Permissions } from './rights.ts';
 
 const bytes = (text: string): ByteString => text as ByteString;
 const range = (key: string, rangeEnd = ''): KeyRange => ({
@@ -15,49 +15,49 @@ const grant = (kind: PermissionKind, key: string, rangeEnd = ''): AuthPermission
   kind,
   ...range(key, rangeEnd),
 });
-const rightsOf = (...permissions: AuthPermission[]) => new Rights(permissions, false);
+const permissionsOf = (...permissions: AuthPermission[]) => new Permissions(permissions, false);
 
 test("permissions for a single key do not include later keys", () => {
-  const rights = rightsOf(grant('read', 'a'));
-  assert.ok(rights.permits('read', range('a')));
-  assert.ok(!rights.permits('read', range('a', '\0')));
-  assert.ok(!rights.permits('read', range('a', 'b')));
-  assert.ok(!rights.permits('read', range('a\0')));
-  assert.ok(!rights.permits('write', range('a')));
+  const permissions = permissionsOf(grant('read', 'a'));
+  assert.ok(permissions.permits('read', range('a')));
+  assert.ok(!permissions.permits('read', range('a', '\0')));
+  assert.ok(!permissions.permits('read', range('a', 'b')));
+  assert.ok(!permissions.permits('read', range('a\0')));
+  assert.ok(!permissions.permits('write', range('a')));
 });
 
 test("permissions for adjacent ranges cover their union", () => {
-  const rights = rightsOf(
+  const permissions = permissionsOf(
     grant('readwrite', 'a', 'c'),
     grant('read', 'c'),
     grant('read', 'c\0', 'f'),
   );
-  assert.ok(rights.permits('read', range('a', 'f')));
-  assert.ok(rights.permits('write', range('a', 'c')));
-  assert.ok(!rights.permits('write', range('a', 'd')));
-  assert.ok(!rights.permits('read', range('a', 'f\0')));
+  assert.ok(permissions.permits('read', range('a', 'f')));
+  assert.ok(permissions.permits('write', range('a', 'c')));
+  assert.ok(!permissions.permits('write', range('a', 'd')));
+  assert.ok(!permissions.permits('read', range('a', 'f\0')));
 });
 
 test("permissions for ranges with a one-key gap do not cover a range across the gap", () => {
-  const rights = rightsOf(grant('read', 'a', 'c'), grant('read', 'c\0', '\0'));
-  assert.ok(!rights.permits('read', range('a', 'd')));
-  assert.ok(!rights.permits('read', range('c')));
-  assert.ok(rights.permits('read', range('c\0', '\0')));
+  const permissions = permissionsOf(grant('read', 'a', 'c'), grant('read', 'c\0', '\0'));
+  assert.ok(!permissions.permits('read', range('a', 'd')));
+  assert.ok(!permissions.permits('read', range('c')));
+  assert.ok(permissions.permits('read', range('c\0', '\0')));
 });
 
 test('a write permission does not permit reading', () => {
-  assert.ok(!rightsOf(grant('write', 'a', 'z')).permits('read', range('b')));
+  assert.ok(!permissionsOf(grant('write', 'a', 'z')).permits('read', range('b')));
 });
 
 test("root has all permissions, and an unknown user has none", () => {
-  assert.ok(new Rights([], true).permits('write', range('\0', '\0')));
-  assert.ok(!noRights.permits('read', range('a')));
+  assert.ok(new Permissions([], true).permits('write', range('\0', '\0')));
+  assert.ok(!noPermissions.permits('read', range('a')));
 });
 
 test("permissions cannot be granted for an empty range", () => {
-  assert.ok(isPermittable(range('a')) && isPermittable(range('\0', '\0')));
+  assert.ok(isGrantable(range('a')) && isGrantable(range('\0', '\0')));
   for (const bad of [range(''), range('', 'b'), range('b', 'a'), range('a', 'a')]) {
-    assert.ok(!isPermittable(bad), JSON.stringify(bad));
+    assert.ok(!isGrantable(bad), JSON.stringify(bad));
   }
 });
 
@@ -75,7 +75,7 @@ test("merged permissions match the individual permissions for every key", () => 
   const permissions = fc.array(
     fc
       .tuple(fc.constantFrom<PermissionKind>('read', 'write', 'readwrite'), ranges)
-      .filter(([, granted]) => isPermittable(granted))
+      .filter(([, granted]) => isGrantable(granted))
       .map(([kind, granted]) => ({ kind, ...granted })),
     { maxLength: 6 },
   );
@@ -86,7 +86,7 @@ test("merged permissions match the individual permissions for every key", () => 
       fc.constantFrom<'read' | 'write'>('read', 'write'),
       ranges,
       (granted, action, request) => {
-        const decided = new Rights(granted, false).permits(action, request);
+        const decided = new Permissions(granted, false).permits(action, request);
         const wanted = keys.filter((one) => holds(request, one));
         const expected = (wanted.length > 0 ? wanted : [request.key]).every((one) =>
           granted.some(
@@ -109,7 +109,7 @@ test("merged permissions match the individual permissions for every key", () => 
 
 test('the check of a lease looks at one key for each permission', () => {
   const range = (kind, key, rangeEnd) => ({ kind, key, rangeEnd });
-  const rights = new Rights(
+  const permissions = new Permissions(
     [range('write', 'a', 'b'), range('read', 'b', 'c'), range('readwrite', 'c', 'd')],
     false,
   );
@@ -122,7 +122,7 @@ test('the check of a lease looks at one key for each permission', () => {
       looks++;
       return leases.keyFrom('1', start);
     };
-    assert.equal(rights.mayWriteAll(keyFrom), other.length === 0);
+    assert.equal(permissions.mayWriteAll(keyFrom), other.length === 0);
     assert.ok(looks <= 3);
   }
 });

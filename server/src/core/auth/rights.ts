@@ -1,7 +1,7 @@
-import { type KeySpan, pointOf, spanAt, spanOf, unite } from '../key-spans.ts';
-import type { AuthPermission, AuthRights, KeyRange } from '../model.ts';
+import { type KeySpan, singleKeySpan, spanAt, spanOf, mergeSpans } from '../key-spans.ts';
+import type { AuthPermission, AuthPermissions, KeyRange } from '../model.ts';
 
-export class Rights implements AuthRights {
+export class Permissions implements AuthPermissions {
   readonly #read: readonly KeySpan[];
   readonly #write: readonly KeySpan[];
   readonly isRoot: boolean;
@@ -10,8 +10,8 @@ export class Rights implements AuthRights {
     this.isRoot = isRoot;
     const spansOf = (unwanted: AuthPermission['kind']): KeySpan[] =>
       permissions.filter(({ kind }) => kind !== unwanted).map(spanOf);
-    this.#read = unite(spansOf('write'));
-    this.#write = unite(spansOf('read'));
+    this.#read = mergeSpans(spansOf('write'));
+    this.#write = mergeSpans(spansOf('read'));
   }
 
   /**
@@ -22,7 +22,7 @@ export class Rights implements AuthRights {
     if (this.isRoot) return true;
     const wanted = spanOf(range);
     const isEmpty = wanted.end !== undefined && wanted.end <= wanted.start;
-    const { start, end } = isEmpty ? pointOf(range.key) : wanted;
+    const { start, end } = isEmpty ? singleKeySpan(range.key) : wanted;
     const span = spanAt(action === 'read' ? this.#read : this.#write, start);
     if (span === undefined) return false;
     return span.end === undefined || (end !== undefined && end <= span.end);
@@ -40,9 +40,9 @@ export class Rights implements AuthRights {
   }
 }
 
-export const noRights = new Rights([], false);
+export const noPermissions = new Permissions([], false);
 
 /** A permission needs a first key and a range that is not empty. */
-export function isPermittable({ key, rangeEnd }: KeyRange): boolean {
+export function isGrantable({ key, rangeEnd }: KeyRange): boolean {
   return key !== '' && (rangeEnd === '' || rangeEnd === '\0' || key < rangeEnd);
 }

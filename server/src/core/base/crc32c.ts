@@ -10,7 +10,7 @@ const tables = makeTables();
  * Reading words is almost twice as fast as reading bytes, but creating the DataView only pays off
  * for longer inputs.
  */
-const wordsFromBytes = 512;
+const wordReadBytesMin = 512;
 
 function makeTables(): Int32Array {
   const made = new Int32Array(16 * 256);
@@ -34,7 +34,7 @@ export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length, seed = 
   const table = tables;
   let crc = ~seed;
   let at = start;
-  if (end - start >= wordsFromBytes) {
+  if (end - start >= wordReadBytesMin) {
     at = end - ((end - start) % 16);
     crc = addWords(crc, new DataView(bytes.buffer, bytes.byteOffset + start, at - start));
   }

@@ -8,15 +8,15 @@ export interface Latin1 {
   encode(text: string, bytes: Uint8Array, at: number): void;
 }
 
-const batch = 4096;
+const batchLength = 4096;
 const shortLength = 64;
 
 /** Uses no platform API, and is ten times slower than a platform decoder. */
 export const portableLatin1: Latin1 = {
   decode(bytes, start, end) {
     let text = '';
-    for (let at = start; at < end; at += batch) {
-      const part = bytes.subarray(at, Math.min(end, at + batch));
+    for (let at = start; at < end; at += batchLength) {
+      const part = bytes.subarray(at, Math.min(end, at + batchLength));
       // fromCharCode accepts any list of numbers, but its type requires an array.
       text += String.fromCharCode.apply(null, part as unknown as number[]);
     }
@@ -27,21 +27,21 @@ export const portableLatin1: Latin1 = {
   },
 };
 
-let chosen = portableLatin1;
+let activeCodec = portableLatin1;
 
 /**
  * Selects the platform's conversion for the whole process. This only affects speed: a test compares it with
  * {@link portableLatin1}.
  */
 export function chooseLatin1(platform: Latin1): void {
-  chosen = platform;
+  activeCodec = platform;
 }
 
 export function decodeLatin1(bytes: Uint8Array, start: number, end: number): ByteString {
-  return chosen.decode(bytes, start, end) as ByteString;
+  return activeCodec.decode(bytes, start, end) as ByteString;
 }
 
 export function encodeLatin1(text: ByteString, bytes: Uint8Array, at: number): void {
   // For a short string, calling the platform takes longer than the loop.
-  (text.length < shortLength ? portableLatin1 : chosen).encode(text, bytes, at);
+  (text.length < shortLength ? portableLatin1 : activeCodec).encode(text, bytes, at);
 }

@@ -43,10 +43,10 @@ export function leaseRefusal(
   { command, authInfo }: Envelope,
 ): 'permission_denied' | undefined {
   if (!auth.enabled || authInfo === undefined) return undefined;
-  const rights = auth.rights(authInfo.user);
-  if (rights.isRoot) return undefined;
+  const permissions = auth.rights(authInfo.user);
+  if (permissions.isRoot) return undefined;
   for (const lease of leasesOf(command)) {
-    if (!rights.mayWriteAll((start) => leases.keyFrom(lease, start))) return 'permission_denied';
+    if (!permissions.mayWriteAll((start) => leases.keyFrom(lease, start))) return 'permission_denied';
   }
   return undefined;
 }
@@ -54,8 +54,8 @@ export function leaseRefusal(
 /** Returns whether the user may still read the keys in a recorded reply. */
 export function mayRead(auth: AuthState, { authInfo }: Envelope, reply: Reply): boolean {
   if (!auth.enabled || authInfo === undefined) return true;
-  const rights = auth.rights(authInfo.user);
-  return pairsIn(reply).every(({ key }) => rights.permits('read', { key, rangeEnd: noEnd }));
+  const permissions = auth.rights(authInfo.user);
+  return pairsIn(reply).every(({ key }) => permissions.permits('read', { key, rangeEnd: noEnd }));
 }
 
 const noEnd = '' as ByteString;

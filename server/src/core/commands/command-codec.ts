@@ -6,7 +6,7 @@ import { readMessage, readTxn, writeMessage, writeTxn } from '../messages/log-fo
 import { asLiteral, type Message } from '../messages/message.ts';
 import type { AuthInfo } from '../model.ts';
 import { type Command, type CommandKind, commands, type Envelope, type Origin } from './command.ts';
-import { byHandTag } from './reply-codec.ts';
+import { manualAlarmTag } from './reply-codec.ts';
 
 /** Added to the tag if the command has a `Once`. */
 const onceTag = 128;
@@ -60,7 +60,7 @@ function writeBody(command: Command, version: number): void {
       return writeTxn(writer, command, version);
     case 'raiseAlarm':
       writer.text(command.memberId);
-      writer.u8(alarms.indexOf(command.alarm) | (command.byHand ? byHandTag : 0));
+      writer.u8(alarms.indexOf(command.alarm) | (command.byHand ? manualAlarmTag : 0));
       return;
     case 'auth':
       return writeAuthChange(writer, command.change, version);
@@ -125,9 +125,9 @@ function readBody(tag: number, reader: Reader, version: number): Command {
     case 'raiseAlarm': {
       const memberId = reader.text();
       const tag = reader.u8();
-      const alarm = alarms[tag & ~byHandTag];
+      const alarm = alarms[tag & ~manualAlarmTag];
       if (!alarm) throw new DecodeError('unknown alarm type');
-      return tag < byHandTag ? { type, memberId, alarm } : { type, memberId, alarm, byHand: true };
+      return tag < manualAlarmTag ? { type, memberId, alarm } : { type, memberId, alarm, byHand: true };
     }
     case 'auth':
       return { type, change: readAuthChange(reader, version) };

@@ -6,7 +6,7 @@ import {
   count,
   list,
   Message,
-  type Of,
+  type Infer,
   required,
   text,
   texts,
@@ -42,7 +42,7 @@ function command<Value extends object>(tag: number, message: Message<Value>, sin
   return { tag, message, since };
 }
 
-const nothing = new Message({});
+const emptyMessage = new Message({});
 const markMessage: Message<LeaseMark> = new Message({ id: text(), renewals: count() });
 const checkpointMessage: Message<LeaseCheckpoint> = new Message({
   mark: required(0, markMessage),
@@ -50,7 +50,7 @@ const checkpointMessage: Message<LeaseCheckpoint> = new Message({
 });
 
 /** Commands whose fields are written to the log in the order declared here. */
-const described = {
+const declaredCommands = {
   put: command(1, putMessage),
   deleteRange: command(2, deleteRangeMessage),
   /** Binds a member id to a data directory, and updates the member's name and addresses. */
@@ -75,14 +75,14 @@ const described = {
   /** Records the remaining time of long leases, so that restarted and new members do not restart the full TTL. */
   leaseCheckpoint: command(10, new Message({ checkpoints: list(0, checkpointMessage) })),
   /** Registers a client id, which is needed to run mutations at most once. */
-  registerClient: command(11, nothing),
+  registerClient: command(11, emptyMessage),
   /** Empty fields match all members and all alarms. */
   clearAlarm: command(
     13,
     new Message({ memberId: text(), alarm: choice(0, '', 'nospace', 'corrupt') }),
   ),
   /** Every member hashes its state when it applies this entry. */
-  hashCheck: command(14, nothing),
+  hashCheck: command(14, emptyMessage),
   hashReport: command(15, new Message({ memberId: text(), check: count(), hash: count() })),
   /** Permitted at every cluster version, because it raises the version. */
   raiseClusterVersion: command(16, new Message({ version: count() })),
@@ -93,7 +93,7 @@ const described = {
    */
   advance: command(18, new Message({ revision: count() }), 3),
   /** Assigns the store's history ID, which is derived from the proposal's origin. */
-  beginHistory: command(19, nothing, 4),
+  beginHistory: command(19, emptyMessage, 4),
   /** One step of an automatic compaction, which moves superseded versions to the archive. */
   archive: command(20, archiveRequestMessage, 5),
   /** Drops the archived versions that were replaced before a time, in seconds. */
@@ -102,11 +102,11 @@ const described = {
   erase: command(22, new Message<KeyRange>({ key: bytes(), rangeEnd: bytes() }), 6),
 };
 
-type DescribedCommand = {
-  readonly [Type in keyof typeof described]: { readonly type: Type } & Of<
-    (typeof described)[Type]['message']
+type DeclaredCommand = {
+  readonly [Type in keyof typeof declaredCommands]: { readonly type: Type } & Infer<
+    (typeof declaredCommands)[Type]['message']
   >;
-}[keyof typeof described];
+}[keyof typeof declaredCommands];
 
 /** Commands with a handwritten encoding in `command-codec.ts`. */
 type OtherCommand =
@@ -114,10 +114,10 @@ type OtherCommand =
   | ({ readonly type: 'raiseAlarm' } & Alarm)
   | { readonly type: 'auth'; readonly change: AuthChange };
 
-export type Command = DescribedCommand | OtherCommand;
+export type Command = DeclaredCommand | OtherCommand;
 
 export const commands = {
-  ...described,
+  ...declaredCommands,
   txn: { tag: 4, since: 1 },
   raiseAlarm: { tag: 12, since: 1 },
   auth: { tag: 17, since: 2 },
@@ -142,7 +142,7 @@ export interface Envelope {
  * Returns true if the command is refused while the `nospace` alarm is raised, because it may increase the size of the
  * state.
  */
-export function needsRoom(command: Command): boolean {
+export function needsSpace(command: Command): boolean {
   if (command.type === 'txn') return hasPuts(command);
   return command.type === 'put' || command.type === 'leaseGrant';
 }

@@ -7,7 +7,7 @@ import {
   readList,
   readMessage,
   readTxnReply,
-  readWord,
+  readEnum,
   writeMessage,
   writeTxnReply,
 } from '../messages/log-form.ts';
@@ -57,7 +57,7 @@ const refusals = [
 ] as const satisfies readonly Refusal['code'][];
 const alarms = ['nospace', 'corrupt'] as const;
 /** Added to the tag of an alarm that an operator raised, in replies and in commands. */
-export const byHandTag = 128;
+export const manualAlarmTag = 128;
 
 /** @param version the cluster version of the snapshot. */
 export function writeReply(writer: Writer, reply: Reply, version: number): void {
@@ -101,10 +101,10 @@ export function writeReply(writer: Writer, reply: Reply, version: number): void 
 }
 
 export function readReply(reader: Reader, version: number): Reply {
-  const type = readWord(reader, types);
+  const type = readEnum(reader, types);
   switch (type) {
     case 'refused': {
-      const code = readWord(reader, refusals);
+      const code = readEnum(reader, refusals);
       const compactRevision = reader.number();
       const revision = reader.number();
       return {
@@ -142,7 +142,7 @@ export function readReply(reader: Reader, version: number): Reply {
 export function writeAlarms(writer: Writer, list: readonly Alarm[]): void {
   writer.number(list.length);
   for (const { memberId, alarm, byHand } of list) {
-    writer.text(memberId).u8(alarms.indexOf(alarm) | (byHand ? byHandTag : 0));
+    writer.text(memberId).u8(alarms.indexOf(alarm) | (byHand ? manualAlarmTag : 0));
   }
 }
 
@@ -150,8 +150,8 @@ export function readAlarms(reader: Reader): Alarm[] {
   return readList(reader, () => {
     const memberId = reader.text();
     const tag = reader.u8();
-    const alarm = alarms[tag & ~byHandTag];
+    const alarm = alarms[tag & ~manualAlarmTag];
     if (alarm === undefined) throw new DecodeError('unknown alarm type');
-    return tag < byHandTag ? { memberId, alarm } : { memberId, alarm, byHand: true };
+    return tag < manualAlarmTag ? { memberId, alarm } : { memberId, alarm, byHand: true };
   });
 }

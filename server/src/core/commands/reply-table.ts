@@ -13,13 +13,13 @@ export interface ReplyTableOptions {
 }
 
 /** Identifies a mutation of a client. The fields are described in the protocol. */
-export interface OnceMark {
+export interface MutationId {
   readonly clientId: string;
   readonly sequence: number;
   readonly ackedBelow: number;
 }
 
-export interface KeptReply<Reply> {
+export interface StoredReply<Reply> {
   readonly sequence: number;
   /** Undefined if only the revision was recorded. */
   readonly reply: Reply | undefined;
@@ -40,7 +40,7 @@ export interface ClientRecord<Reply> {
   /** All replies with a lower sequence number were received by the client. */
   readonly ackedBelow: number;
   /** Sorted by sequence. */
-  readonly replies: readonly KeptReply<Reply>[];
+  readonly replies: readonly StoredReply<Reply>[];
 }
 
 export type OnceRefusal = 'client_expired' | 'reply_evicted' | 'too_many_requests';
@@ -134,7 +134,7 @@ export class ReplyTable<Reply> {
    * @param user the user of the mutation if auth is enabled. Client ids of other users are treated as unknown.
    */
   begin(
-    { clientId, sequence, ackedBelow }: OnceMark,
+    { clientId, sequence, ackedBelow }: MutationId,
     index: number,
     user?: string,
   ): OnceOutcome<Reply> {
@@ -157,7 +157,7 @@ export class ReplyTable<Reply> {
   }
 
   /** Records the reply to a mutation for which {@link begin} returned `run`. Must be called for the same log entry. */
-  record({ clientId, sequence }: OnceMark, reply: Reply, revision: number, bytes: number): void {
+  record({ clientId, sequence }: MutationId, reply: Reply, revision: number, bytes: number): void {
     const client = this.#clients.get(clientId);
     assert(client !== undefined, `a mutation of the unknown client ${clientId} was run`);
     const { replies } = client;
@@ -217,19 +217,19 @@ export class ReplyTable<Reply> {
     return client;
   }
 
-  #forget(replies: readonly KeptReply<Reply>[]): void {
+  #forget(replies: readonly StoredReply<Reply>[]): void {
     this.#bytes -= bytesOf(replies);
   }
 }
 
 /** Returns the index of the first reply with at least this sequence number. */
-function positionOf(replies: readonly KeptReply<unknown>[], sequence: number): number {
+function positionOf(replies: readonly StoredReply<unknown>[], sequence: number): number {
   // Search from the end, because most mutations are recent.
   let position = replies.length;
   while (position > 0 && (replies[position - 1]?.sequence ?? 0) >= sequence) position--;
   return position;
 }
 
-function bytesOf(replies: readonly KeptReply<unknown>[]): number {
+function bytesOf(replies: readonly StoredReply<unknown>[]): number {
   return replies.reduce((total, { bytes }) => total + bytes, 0);
 }

@@ -1,15 +1,15 @@
-import { spanAt, spanOf, unite } from '../key-spans.ts';
+import { spanAt, spanOf, mergeSpans } from '../key-spans.ts';
 import { emptyBytes, isTombstone, type KeyValue, type TxnOperation } from '../model.ts';
 import { latestOf } from '../mvcc/key-history.ts';
 import type { MvccStore } from '../mvcc/store.ts';
 import {
   allOperations,
   checkedRanges,
-  describedPrefix,
+  schemaPrefixOf,
   prefixesToCheck,
   schemaKeyStart,
   schemaKeys,
-  takesSchema,
+  canHaveSchema,
 } from '../schema-keys.ts';
 import type { Command, Envelope } from './command.ts';
 
@@ -21,7 +21,7 @@ import type { Command, Envelope } from './command.ts';
 export class SchemaGuard {
   readonly #store: MvccStore;
   /** The prefixes that have a schema; undefined when they must be read from the keys again. */
-  #described: readonly string[] | undefined;
+  #prefixes: readonly string[] | undefined;
 
   constructor(store: MvccStore) {
     this.#store = store;
@@ -29,14 +29,14 @@ export class SchemaGuard {
 
   /** Must be called with the writes of each command. */
   written(events: readonly KeyValue[]): void {
-    for (const { key } of events) if (key.startsWith(schemaKeyStart)) this.#described = undefined;
+    for (const { key } of events) if (key.startsWith(schemaKeyStart)) this.#prefixes = undefined;
   }
 
   needsCheck({ command, checkedRevision }: Envelope): boolean {
-    this.#described ??= this.#readDescribed();
-    if (this.#described.length === 0 && !putsSchema(command)) return false;
+    this.#prefixes ??= this.#readPrefixes();
+    if (this.#prefixes.length === 0 && !putsSchema(command)) return false;
     const operations = operationsOf(command);
-    const prefixes = prefixesToCheck(operations, this.#described);
+    const prefixes = prefixesToCheck(operations, this.#prefixes);
     if (prefixes.size === 0) return false;
     const { events, compactRevision } = this.#store;
     if (checkedRevision === 0 || checkedRevision < compactRevision) return true;
@@ -44,7 +44,7 @@ export class SchemaGuard {
     const compares = operations.flatMap(({ type, request }) =>
       type === 'txn' ? request.compares : [],
     );
-    const read = unite(
+    const read = mergeSpans(
       [schemaKeys, ...[...prefixes].flatMap(checkedRanges), ...compares].map(spanOf),
     );
     for (let at = events.positionOf(checkedRevision + 1); at < events.length; at++) {
@@ -53,11 +53,11 @@ export class SchemaGuard {
     return false;
   }
 
-  #readDescribed(): readonly string[] {
+  #readPrefixes(): readonly string[] {
     const described: string[] = [];
     this.#store.walk(schemaKeys, emptyBytes, this.#store.revision, (versions, key) => {
-      const prefix = describedPrefix(key) ?? '';
-      if (!isTombstone(latestOf(versions)) && takesSchema(prefix)) described.push(prefix);
+      const prefix = schemaPrefixOf(key) ?? '';
+      if (!isTombstone(latestOf(versions)) && canHaveSchema(prefix)) described.push(prefix);
       return false;
     });
     return described;

@@ -6,7 +6,7 @@ import type { LeaseMark, LeaseObserver, LeaseRecord } from './types.ts';
 
 // The package is CommonJS: its default import is the whole module.
 const BTree = sortedBtree.default;
-type Leases = InstanceType<typeof BTree<LeaseId, CountedLease>>;
+type Leases = InstanceType<typeof BTree<LeaseId, TrackedLease>>;
 
 export interface LeaseClockOptions {
   readonly ticksPerSecond: number;
@@ -18,7 +18,7 @@ export interface LeaseCheckpoint {
   readonly remaining: number;
 }
 
-interface CountedLease {
+interface TrackedLease {
   readonly id: LeaseId;
   renewals: number;
   deadline: number;
@@ -27,14 +27,14 @@ interface CountedLease {
   /** The tick of the next check, at or before the deadline; 0 if the lease is due. */
   wake: number;
   /** Its node in the list of due leases, or in the list for its next check. */
-  place: Place<CountedLease> | undefined;
+  place: Place<TrackedLease> | undefined;
   /** Its node in the list of leases that are overdue for a checkpoint. */
-  overdue: Place<CountedLease> | undefined;
+  overdue: Place<TrackedLease> | undefined;
 }
 
 const checkpointSeconds = 300;
 /** Checking this many leases takes a few milliseconds. */
-const wakesPerStep = 1_000;
+const checksPerStep = 1_000;
 const isDue = 0;
 
 /**
@@ -48,12 +48,12 @@ const isDue = 0;
 export class LeaseClock implements LeaseObserver {
   readonly #ticksPerSecond: number;
   readonly #checkpointTicks: number;
-  readonly #leases: Leases = new BTree<LeaseId, CountedLease>(undefined, compareStrings);
-  readonly #waiting = new Map<number, LinkedList<CountedLease>>();
+  readonly #leases: Leases = new BTree<LeaseId, TrackedLease>(undefined, compareStrings);
+  readonly #waiting = new Map<number, LinkedList<TrackedLease>>();
   /** Sorted by deadline. */
-  readonly #due = new LinkedList<CountedLease>();
+  readonly #due = new LinkedList<TrackedLease>();
   /** Leases that are overdue for a checkpoint, longest overdue first. */
-  readonly #uncheckpointed = new LinkedList<CountedLease>();
+  readonly #uncheckpointed = new LinkedList<TrackedLease>();
   #now = 0;
   /** The tick whose leases are checked next. */
   #nextTick = 1;
@@ -71,16 +71,16 @@ export class LeaseClock implements LeaseObserver {
       const places = { place: undefined, overdue: undefined };
       const lease = { id, renewals, deadline, since, wake: isDue, ...places };
       this.#leases.set(id, lease);
-      this.#wait(lease);
+      this.#scheduleCheck(lease);
       return;
     }
     known.renewals = renewals;
     known.deadline = deadline;
     known.since = since;
-    this.#notOverdue(known);
+    this.#clearOverdue(known);
     if (known.wake !== isDue && known.wake <= deadline) return;
-    this.#leave(known);
-    this.#wait(known);
+    this.#dequeue(known);
+    this.#scheduleCheck(known);
   }
 
   /** Shortens the remaining time, but never extends it. */
@@ -90,16 +90,16 @@ export class LeaseClock implements LeaseObserver {
     if (lease === undefined || lease.wake === isDue || lease.deadline <= deadline) return;
     lease.deadline = deadline;
     if (lease.wake <= deadline) return;
-    this.#leave(lease);
-    this.#wait(lease);
+    this.#dequeue(lease);
+    this.#scheduleCheck(lease);
   }
 
   removed(id: LeaseId): void {
     const lease = this.#leases.get(id);
     if (lease === undefined) return;
     this.#leases.delete(id);
-    this.#notOverdue(lease);
-    this.#leave(lease);
+    this.#clearOverdue(lease);
+    this.#dequeue(lease);
   }
 
   tick(): void {
@@ -109,7 +109,7 @@ export class LeaseClock implements LeaseObserver {
 
   /** Checks some of the leases whose check is due. Returns true if more remain. */
   step(): boolean {
-    let left = wakesPerStep;
+    let left = checksPerStep;
     for (; this.#nextTick <= this.#now; this.#nextTick++) {
       const leases = this.#waiting.get(this.#nextTick);
       if (leases === undefined) continue;
@@ -151,7 +151,7 @@ export class LeaseClock implements LeaseObserver {
     const checkpoints: LeaseCheckpoint[] = [];
     while (this.#uncheckpointed.first !== undefined && checkpoints.length < max) {
       const lease = this.#uncheckpointed.first.item;
-      this.#notOverdue(lease);
+      this.#clearOverdue(lease);
       lease.since = this.#now;
       const remaining = Math.max(1, Math.ceil(this.#secondsLeft(lease)));
       checkpoints.push({ mark: markOf(lease), remaining });
@@ -163,26 +163,26 @@ export class LeaseClock implements LeaseObserver {
     return this.#now + Math.ceil(seconds * this.#ticksPerSecond) + 1;
   }
 
-  #secondsLeft({ deadline }: CountedLease): number {
+  #secondsLeft({ deadline }: TrackedLease): number {
     return Math.max(0, deadline - 1 - this.#now) / this.#ticksPerSecond;
   }
 
-  #wakeUp(lease: CountedLease): void {
+  #wakeUp(lease: TrackedLease): void {
     // Compare with the tick being processed, which lags behind when many leases expire at once. Leases then become
     // due in the order of their deadlines.
     if (lease.deadline <= this.#nextTick) {
       lease.wake = isDue;
       lease.place = this.#due.add(lease);
-      this.#notOverdue(lease);
+      this.#clearOverdue(lease);
       return;
     }
     if (this.#now - lease.since > this.#checkpointTicks) {
       lease.overdue ??= this.#uncheckpointed.add(lease);
     }
-    this.#wait(lease);
+    this.#scheduleCheck(lease);
   }
 
-  #wait(lease: CountedLease): void {
+  #scheduleCheck(lease: TrackedLease): void {
     const counted = this.#now - lease.since;
     // A follower creates no checkpoints, so check the lease again after another interval.
     const start = counted > this.#checkpointTicks ? this.#now : lease.since;
@@ -195,19 +195,19 @@ export class LeaseClock implements LeaseObserver {
     lease.place = leases.add(lease);
   }
 
-  #leave({ wake, place }: CountedLease): void {
+  #dequeue({ wake, place }: TrackedLease): void {
     const leases = wake === isDue ? this.#due : this.#waiting.get(wake);
     if (leases === undefined || place === undefined) return;
     leases.remove(place);
     if (wake !== isDue && leases.first === undefined) this.#waiting.delete(wake);
   }
 
-  #notOverdue(lease: CountedLease): void {
+  #clearOverdue(lease: TrackedLease): void {
     if (lease.overdue !== undefined) this.#uncheckpointed.remove(lease.overdue);
     lease.overdue = undefined;
   }
 }
 
-function markOf({ id, renewals }: CountedLease): LeaseMark {
+function markOf({ id, renewals }: TrackedLease): LeaseMark {
   return { id, renewals };
 }

@@ -152,7 +152,7 @@ export class LeaseTable {
 
   /** Like {@link revoke}, but also returns undefined if the lease was renewed since the mark. */
   expire(mark: LeaseMark): ByteString[] | undefined {
-    return this.#marked(mark) === undefined ? undefined : this.revoke(mark.id);
+    return this.#findByMark(mark) === undefined ? undefined : this.revoke(mark.id);
   }
 
   /**
@@ -160,7 +160,7 @@ export class LeaseTable {
    * @returns false if the lease was removed or renewed since the mark.
    */
   checkpoint(mark: LeaseMark, remaining: number): boolean {
-    const record = this.#marked(mark);
+    const record = this.#findByMark(mark);
     if (record === undefined) return false;
     this.#records.set(record.id, { ...record, remaining });
     for (const observer of this.#observers) observer.checkpointed(record.id, remaining);
@@ -210,7 +210,7 @@ export class LeaseTable {
     return record;
   }
 
-  #marked({ id, renewals }: LeaseMark): LeaseRecord | undefined {
+  #findByMark({ id, renewals }: LeaseMark): LeaseRecord | undefined {
     const record = this.#records.get(id);
     return record?.renewals === renewals ? record : undefined;
   }

@@ -6,7 +6,7 @@ import {
   flag,
   list,
   Message,
-  type Of,
+  type Infer,
   optional,
   required,
   text,
@@ -16,7 +16,7 @@ import type { KeyRange } from './requests.ts';
 
 const range = { key: bytes(), rangeEnd: bytes() };
 const permissionMessage = new Message({ kind: choice(0, 'read', 'write', 'readwrite'), ...range });
-export interface AuthPermission extends Of<typeof permissionMessage> {}
+export interface AuthPermission extends Infer<typeof permissionMessage> {}
 
 export const userMessage = new Message({
   name: text(),
@@ -63,10 +63,10 @@ export const authChanges = {
 };
 
 /** Immutable, like roles: every change creates a new object. */
-export type AuthUser = Of<typeof userMessage>;
-export type AuthRole = Of<typeof roleMessage>;
+export type AuthUser = Infer<typeof userMessage>;
+export type AuthRole = Infer<typeof roleMessage>;
 export type AuthChange = {
-  readonly [Action in keyof typeof authChanges]: { readonly action: Action } & Of<
+  readonly [Action in keyof typeof authChanges]: { readonly action: Action } & Infer<
     (typeof authChanges)[Action]
   >;
 }[keyof typeof authChanges];

@@ -107,7 +107,7 @@ export function readMessage<Value extends object>(
         message[name] = reader.text();
         break;
       case 'choice':
-        message[name] = readWord(reader, words);
+        message[name] = readEnum(reader, words);
         break;
       case 'flag':
         message[name] = reader.flag();
@@ -146,7 +146,7 @@ export function writeTxn(writer: Writer, txn: TxnRequest, version: number): void
 export function readTxn(reader: Reader, version: number, depth = 0): TxnRequest {
   if (depth > depthMax) throw new DecodeError('a transaction is nested too deeply');
   const operation = (): TxnOperation => {
-    const type = readWord(reader, operationTypes);
+    const type = readEnum(reader, operationTypes);
     if (type === 'txn') return { type, request: readTxn(reader, version, depth + 1) };
     const request = readMessage<object>(reader, operations[type].request, version);
     return { type, request } as TxnOperation;
@@ -171,8 +171,8 @@ function writeCompare(writer: Writer, compare: Compare): void {
 
 function readCompare(reader: Reader): Compare {
   const range = { key: reader.string(), rangeEnd: reader.string() };
-  const operator = readWord(reader, operators);
-  const target = readWord(reader, compareTargets);
+  const operator = readEnum(reader, operators);
+  const target = readEnum(reader, compareTargets);
   if (target === 'value') return { operator, target, operand: reader.string(), ...range };
   if (target === 'lease') return { operator, target, operand: reader.leaseId(), ...range };
   return { operator, target, operand: reader.number(), ...range };
@@ -192,7 +192,7 @@ export function readTxnReply(reader: Reader, version: number, depth = 0): TxnRep
   if (depth > depthMax) throw new DecodeError('a reply is nested too deeply');
   const succeeded = reader.flag();
   const results = readList(reader, (): TxnOperationReply => {
-    const type = readWord(reader, operationTypes);
+    const type = readEnum(reader, operationTypes);
     const revision = reader.number();
     if (type === 'txn') return { type, reply: readTxnReply(reader, version, depth + 1), revision };
     const reply = readMessage<object>(reader, operations[type].reply, version);
@@ -217,7 +217,7 @@ export function readList<Item>(reader: Reader, read: () => Item): Item[] {
 }
 
 /** Reads an enum value, encoded as its index in `words`. */
-export function readWord<Word>(reader: Reader, words: readonly Word[]): Word {
+export function readEnum<Word>(reader: Reader, words: readonly Word[]): Word {
   const word = words[reader.u8()];
   if (word === undefined) throw new DecodeError('unknown value in a record');
   return word;

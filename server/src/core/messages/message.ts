@@ -91,7 +91,7 @@ export function since<Value>(version: number, added: Field<Value>): Field<Value>
 }
 
 /** The value type that a {@link Message} describes. */
-export type Of<Described> = Described extends Message<infer Value> ? Readonly<Value> : never;
+export type Infer<Described> = Described extends Message<infer Value> ? Readonly<Value> : never;
 
 /**
  * The single definition of a message. Its type and its log (`log-codec.ts`), protobuf and JSON

@@ -9,7 +9,7 @@ import {
   lease,
   list,
   Message,
-  type Of,
+  type Infer,
   optional,
   required,
   since,
@@ -37,7 +37,7 @@ export const keyValueMessage = new Message({
  * One version of a key. Immutable, and shared by histories, the event log, replies and watches. Version 0 is a
  * tombstone.
  */
-export interface KeyValue extends Of<typeof keyValueMessage> {}
+export interface KeyValue extends Infer<typeof keyValueMessage> {}
 
 const range = { key: bytes(1), rangeEnd: bytes(2) };
 
@@ -119,14 +119,14 @@ export const operations = {
   deleteRange: { request: deleteRangeMessage, reply: deleteRangeReplyMessage },
 } as const;
 
-export type WatchEvent = Of<typeof eventMessage>;
-export type WatchRequest = Of<typeof watchMessage>;
-export type RangeRequest = Of<typeof rangeMessage>;
-export type RangeReply = Of<typeof rangeReplyMessage>;
-export type PutRequest = Of<typeof putMessage>;
-export type PutReply = Of<typeof putReplyMessage>;
-export type DeleteRangeRequest = Of<typeof deleteRangeMessage>;
-export type DeleteRangeReply = Of<typeof deleteRangeReplyMessage>;
+export type WatchEvent = Infer<typeof eventMessage>;
+export type WatchRequest = Infer<typeof watchMessage>;
+export type RangeRequest = Infer<typeof rangeMessage>;
+export type RangeReply = Infer<typeof rangeReplyMessage>;
+export type PutRequest = Infer<typeof putMessage>;
+export type PutReply = Infer<typeof putReplyMessage>;
+export type DeleteRangeRequest = Infer<typeof deleteRangeMessage>;
+export type DeleteRangeReply = Infer<typeof deleteRangeReplyMessage>;
 
 /**
  * The keys in [key, rangeEnd). An empty `rangeEnd` means the single key, "\0" all keys from `key` on (etcd API,
@@ -168,7 +168,7 @@ export interface TxnRequest {
 }
 
 /** Returns true if the put keeps the present value or lease, so that the key must exist. */
-export function keepsStored({ ignoreValue, ignoreLease }: PutRequest): boolean {
+export function requiresExistingKey({ ignoreValue, ignoreLease }: PutRequest): boolean {
   return ignoreValue || ignoreLease;
 }
 

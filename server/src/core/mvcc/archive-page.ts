@@ -2,7 +2,7 @@ import type { ByteString } from '@lockstep/client/protocol';
 import { Reader, Writer } from '../base/codec.ts';
 import { decodeLatin1, encodeLatin1 } from '../base/latin1.ts';
 import { readMessage, writeMessage } from '../messages/log-form.ts';
-import { bytes, count, flag, Message, type Of } from '../messages/message.ts';
+import { bytes, count, flag, Message, type Infer } from '../messages/message.ts';
 import { keyValueMessage } from '../messages/requests.ts';
 import { emptyBytes, isTombstone, type KeyValue } from '../model.ts';
 import { keyBytes } from './key-value.ts';
@@ -24,7 +24,7 @@ export const pageMessage = new Message({
  * Consecutive versions of one key. A version packed into a page takes a fifth of the memory that it
  * would as an object.
  */
-export type Page = Of<typeof pageMessage>;
+export type Page = Infer<typeof pageMessage>;
 
 /** A write, and the version that it replaced or deleted. */
 export interface Replacement {
@@ -49,7 +49,7 @@ const writer = new Writer(2 * fullLength);
 const readBytes = new Uint8Array(2 * fullLength);
 
 /** Returns a key's pages with the replaced versions and deletions appended. */
-export function withReplaced(pages: readonly Page[], writes: readonly Replacement[]): Page[] {
+export function appendReplaced(pages: readonly Page[], writes: readonly Replacement[]): Page[] {
   const last = pages.at(-1);
   const open = last !== undefined && last.versions.length < fullLength ? last : undefined;
   const all = pages.slice(0, open === undefined ? undefined : -1);
@@ -68,7 +68,7 @@ export function withReplaced(pages: readonly Page[], writes: readonly Replacemen
     all.push({
       key: last?.key ?? kv.key,
       index: index++,
-      versions: joined(start, writer.written()),
+      versions: concatFlat(start, writer.written()),
       count,
       endRevision: kv.modRevision,
       endTime: kv.writtenAt,
@@ -99,7 +99,7 @@ export function replacedSince(
   const kept = versions.slice(versions.indexOf(ending) + Number(isTombstone(ending)));
   writer.reset();
   for (const version of kept) writeMessage(writer, versionMessage, version, pageVersion);
-  const cut = { ...page, versions: joined(emptyBytes, writer.written()), count: kept.length };
+  const cut = { ...page, versions: concatFlat(emptyBytes, writer.written()), count: kept.length };
   return {
     left: [...(kept.length > 0 ? [cut] : []), ...pages.slice(first + 1)],
     end: { endRevision: ending.modRevision, endTime: ending.writtenAt },
@@ -113,12 +113,12 @@ export function withoutValues(pages: readonly Page[]): Page[] {
   writer.reset();
   writeMessage(writer, versionMessage, versionsOf(last).at(-1) as KeyValue, pageVersion);
   return [
-    { ...last, index: last.index + 1, versions: joined(emptyBytes, writer.written()), count: 1 },
+    { ...last, index: last.index + 1, versions: concatFlat(emptyBytes, writer.written()), count: 1 },
   ];
 }
 
 /** Returns one flat string. The operator + would keep each part as an object. */
-function joined(start: ByteString, added: Uint8Array): ByteString {
+function concatFlat(start: ByteString, added: Uint8Array): ByteString {
   return [start, decodeLatin1(added, 0, added.length)].join('') as ByteString;
 }
 

@@ -1,6 +1,6 @@
 import type { ByteString } from '@lockstep/client/protocol';
 import type { Steps } from '../base/steps.ts';
-import { bytes, count, Message, type Of } from '../messages/message.ts';
+import { bytes, count, Message, type Infer } from '../messages/message.ts';
 import { emptyBytes, type KeyRange, noLease } from '../model.ts';
 import {
   type Page,
@@ -10,7 +10,7 @@ import {
   type Replacement,
   replacedSince,
   withoutValues,
-  withReplaced,
+  appendReplaced,
 } from './archive-page.ts';
 import { newKeyTree, walkTree } from './key-index.ts';
 import { keyBytes, versionBytes } from './key-value.ts';
@@ -43,7 +43,7 @@ export const archiveMarksMessage = new Message({
   searchedKey: bytes(),
 });
 
-type ArchiveRequest = Of<typeof archiveRequestMessage>;
+type ArchiveRequest = Infer<typeof archiveRequestMessage>;
 type Marks = typeof archiveMarksMessage.empty;
 
 /** The content of an archive at one moment. */
@@ -61,9 +61,9 @@ const versionsKept = 1_000;
 const shareOfOneKey = 1 / 16;
 const shareOfDeletedKeys = 1 / 4;
 /** Each pass over a full archive evicts the pages for this fraction of its revisions. */
-const partDropped = 1 / 8;
+const evictedShare = 1 / 8;
 /** Lets one eviction step drop as many keys as one archiving step can add. */
-const searchesPerStep = 1 / partDropped;
+const searchesPerStep = 1 / evictedShare;
 /** Copying this many bytes takes about as long as archiving an event. */
 export const bytesPerStep = 1024;
 const bytesPerPause = 1024 * bytesPerStep;
@@ -100,7 +100,7 @@ export class Archive {
   *run(store: MvccStore, request: ArchiveRequest, pace: Pace): Steps<RevisionRefusal | undefined> {
     const { revision, bytesMax } = request;
     if (revision > store.revision) return 'future_revision';
-    yield* this.#dropOld(request, pace);
+    yield* this.#evict(request, pace);
     if (!this.exceeds(bytesMax)) yield* this.#add(store, request, pace);
     if (this.#marks.revision >= revision) store.compact(revision);
     return undefined;
@@ -142,34 +142,34 @@ export class Archive {
   #store(found: Replacements, bytesMax: number): void {
     for (const [key, writes] of found.byKey) {
       const old = this.#keys.get(key) ?? [];
-      const pages = newestOf(withReplaced(old, writes), bytesMax * shareOfOneKey);
+      const pages = newestPages(appendReplaced(old, writes), bytesMax * shareOfOneKey);
       // One revision can delete more than the archive holds.
-      if (this.#bytes > bytesMax * (1 + partDropped)) this.#forget(old, pages.at(-1) as Page);
+      if (this.#bytes > bytesMax * (1 + evictedShare)) this.#forget(old, pages.at(-1) as Page);
       else this.#replace(key, old, pages);
     }
     found.clear();
   }
 
   /** Continues the scan for old pages. Each full pass over the keys advances the cutoff. */
-  *#dropOld({ stepsMax, bytesMax }: ArchiveRequest, pace: Pace): Steps<void> {
+  *#evict({ stepsMax, bytesMax }: ArchiveRequest, pace: Pace): Steps<void> {
     const marks = this.#marks;
     for (let left = stepsMax * searchesPerStep; left >= 0 && this.exceeds(bytesMax); left--) {
       const next = this.#keys.nextHigherPair(marks.searchedKey);
       marks.searchedKey = next?.[0] ?? emptyBytes;
-      if (next === undefined) this.#countMoreAsOld(bytesMax);
-      else this.#dropOldOf(...next);
+      if (next === undefined) this.#advanceCutoff(bytesMax);
+      else this.#evictPages(...next);
       if (pace.visit()) yield;
     }
   }
 
-  #countMoreAsOld(bytesMax: number): void {
+  #advanceCutoff(bytesMax: number): void {
     const marks = this.#marks;
     const isDeleted = this.#deletedBytes > bytesMax * shareOfDeletedKeys;
     const name = isDeleted ? 'oldDeletedRevision' : 'oldRevision';
-    marks[name] += Math.ceil((marks.revision - marks[name]) * partDropped);
+    marks[name] += Math.ceil((marks.revision - marks[name]) * evictedShare);
   }
 
-  #dropOldOf(key: ByteString, pages: readonly Page[]): void {
+  #evictPages(key: ByteString, pages: readonly Page[]): void {
     const marks = this.#marks;
     const last = pages.at(-1) as Page;
     const isOld = last.endsDeleted && last.endRevision <= marks.oldDeletedRevision;
@@ -181,10 +181,10 @@ export class Archive {
   /** Drops a key whose history ends with this page. */
   #forget(pages: readonly Page[], last: Page): void {
     this.#replace(last.key, pages, []);
-    this.#lost(last);
+    this.#recordLoss(last);
   }
 
-  #lost({ endRevision, endTime }: PageEnd): void {
+  #recordLoss({ endRevision, endTime }: PageEnd): void {
     const marks = this.#marks;
     marks.completeRevision = Math.max(marks.completeRevision, endRevision);
     marks.completeTime = Math.max(marks.completeTime, endTime);
@@ -217,7 +217,7 @@ export class Archive {
       const { left, end } = replacedSince(pages, time);
       if (end !== undefined) {
         this.#replace(key, pages, left);
-        this.#lost(end);
+        this.#recordLoss(end);
       }
       if (pace.visit()) yield;
     }
@@ -313,7 +313,7 @@ class Replacements {
 }
 
 /** Returns the pages that a key keeps: at least the last one. */
-function newestOf(pages: readonly Page[], bytesMax: number): Page[] {
+function newestPages(pages: readonly Page[], bytesMax: number): Page[] {
   let from = pages.length - 1;
   let versions = 0;
   let total = 0;

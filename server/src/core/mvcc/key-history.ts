@@ -15,7 +15,7 @@ export type Versions = KeyValue | KeyValue[];
  * Arrays up to this length are copied at their exact size, because spare capacity would waste memory: most keys have
  * few versions.
  */
-const exactMax = 8;
+const exactCopyMax = 8;
 
 export function latestOf(versions: Versions): KeyValue {
   return Array.isArray(versions) ? (versions[versions.length - 1] as KeyValue) : versions;
@@ -26,10 +26,10 @@ export function countOf(versions: Versions): number {
 }
 
 /** Appends a version, in place if the array is long. Reads of earlier revisions ignore it. */
-export function withNewer(versions: Versions, next: KeyValue): Versions {
+export function appendVersion(versions: Versions, next: KeyValue): Versions {
   if (!Array.isArray(versions)) return [versions, next];
   const { length } = versions;
-  if (length < exactMax) {
+  if (length < exactCopyMax) {
     const copy = new Array<KeyValue>(length + 1);
     for (let at = 0; at < length; at++) copy[at] = versions[at] as KeyValue;
     copy[length] = next;
@@ -67,7 +67,7 @@ function versionAt(versions: Versions, revision: number): KeyValue | undefined {
  * a tombstone, and all newer versions. Calls `dropped` for each removed version. Returns undefined if no version
  * remains.
  */
-export function compacted(
+export function compactVersions(
   versions: Versions,
   revision: number,
   dropped: (version: KeyValue) => void,

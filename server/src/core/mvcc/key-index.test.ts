@@ -3,9 +3,9 @@ import { test } from 'node:test';
 import type { ByteString } from '@lockstep/client/protocol';
 import { Random } from '../base/random.ts';
 import { emptyBytes, isTombstone, noLease } from '../model.ts';
-import { latestOf, type Versions, withNewer } from './key-history.ts';
+import { latestOf, type Versions, appendVersion } from './key-history.ts';
 import { KeyIndex } from './key-index.ts';
-import { successor, tombstone } from './key-value.ts';
+import { nextVersion, tombstone } from './key-value.ts';
 
 const bytes = (text: string): ByteString => text as ByteString;
 const names = ['a', 'aa', 'b', 'c', 'c\xff', 'd', 'e', 'ee'].map(bytes);
@@ -24,8 +24,8 @@ test('a walk visits the keys in order, with or without deleted keys', () => {
     } else if (last !== undefined || random.oneIn(2)) {
       const isDelete = last !== undefined && !isTombstone(last) && random.oneIn(2);
       const put = { key, value: emptyBytes, lease: noLease };
-      const kv = isDelete ? tombstone(key, revision) : successor(last, put, revision);
-      const versions = previous === undefined ? kv : withNewer(previous, kv);
+      const kv = isDelete ? tombstone(key, revision) : nextVersion(last, put, revision);
+      const versions = previous === undefined ? kv : appendVersion(previous, kv);
       index.set(key, versions, last);
       model.set(key, versions);
     }

@@ -22,7 +22,7 @@ export function tombstone(
   };
 }
 
-export function successor(
+export function nextVersion(
   previous: KeyValue | undefined,
   put: { key: ByteString; value: ByteString; lease: LeaseId },
   revision: number,

@@ -16,22 +16,22 @@ import {
 } from '../model.ts';
 import type { Archive } from './archive.ts';
 import { type Page, versionsOf } from './archive-page.ts';
-import { compacted, countAt } from './key-history.ts';
+import { compactVersions, countAt } from './key-history.ts';
 import { keyBytes, versionBytes } from './key-value.ts';
 import type { Pace } from './pace.ts';
 import type { MvccStore } from './store.ts';
 
-export interface Past {
+export interface HistorySource {
   readonly store: MvccStore;
   readonly archive: Archive;
 }
 
 /** Returns the changes to a range, newest first and sorted by key within a revision. */
-export function* readChanges(past: Past, request: ChangesRequest, pace: Pace): Steps<ChangesReply> {
+export function* readChanges(past: HistorySource, request: ChangesRequest, pace: Pace): Steps<ChangesReply> {
   const revision = Math.min(request.revision || Infinity, past.store.revision);
   const shown = (kv: KeyValue): KeyValue => (request.keysOnly ? withoutValue(kv) : kv);
   const latest = new LatestChanges(request);
-  for (const known of knownKeys(past, request, emptyBytes)) {
+  for (const known of keyTimelines(past, request, emptyBytes)) {
     if (pace.visit()) yield;
     const { key } = known;
     const upTo = key <= request.after && revision === request.revision ? revision - 1 : revision;
@@ -51,7 +51,7 @@ export function* readChanges(past: Past, request: ChangesRequest, pace: Pace): S
 }
 
 /** Returns the keys of a range as they were at a revision or a time. */
-export function* recall(past: Past, request: RecallRequest, pace: Pace): Steps<RecallReply> {
+export function* readAsOf(past: HistorySource, request: RecallRequest, pace: Pace): Steps<RecallReply> {
   const { time, after, bytesMax } = request;
   const revision = request.revision || past.store.revision;
   const isComplete = (): boolean => {
@@ -64,7 +64,7 @@ export function* recall(past: Past, request: RecallRequest, pace: Pace): Steps<R
   const isOneKey = request.rangeEnd === emptyBytes;
   let keys = 0;
   let bytes = 0;
-  for (const known of knownKeys(past, request, after)) {
+  for (const known of keyTimelines(past, request, after)) {
     if (pace.visit()) yield;
     keys++;
     let kv: KeyValue | undefined;
@@ -93,7 +93,7 @@ export function* recall(past: Past, request: RecallRequest, pace: Pace): Steps<R
 }
 
 /** The versions of a key, without gaps. Later writes and compactions do not affect them. */
-class KnownKey {
+class KeyTimeline {
   readonly key: ByteString;
   /** Oldest first. The first ones may also be in the archive. */
   stored: readonly KeyValue[] = [];
@@ -140,33 +140,33 @@ class KnownKey {
 const sliceKeys = 256;
 
 /** Yields the keys of the range after `start` in order, deleted keys included. */
-function* knownKeys(
-  { store, archive }: Past,
+function* keyTimelines(
+  { store, archive }: HistorySource,
   range: KeyRange,
   start: ByteString,
-): Generator<KnownKey, void, undefined> {
+): Generator<KeyTimeline, void, undefined> {
   for (let after: ByteString | undefined = start; after !== undefined; ) {
-    const slice = new Map<ByteString, KnownKey>();
-    const knownOf = (key: ByteString): KnownKey => {
-      const known = slice.get(key) ?? new KnownKey(key);
+    const slice = new Map<ByteString, KeyTimeline>();
+    const timelineOf = (key: ByteString): KeyTimeline => {
+      const known = slice.get(key) ?? new KeyTimeline(key);
       slice.set(key, known);
       return known;
     };
     let [inStore, inArchive] = [0, 0];
     const storeEnd = store.walk(range, after, 0, (versions, key) => {
       // Compacted versions count as gone even before their memory is freed.
-      const left = compacted(versions, store.compactRevision, () => {}) ?? [];
-      knownOf(key).stored = Array.isArray(left) ? left : [left];
+      const left = compactVersions(versions, store.compactRevision, () => {}) ?? [];
+      timelineOf(key).stored = Array.isArray(left) ? left : [left];
       return ++inStore === sliceKeys;
     });
     const archiveEnd = archive.walk(range, after, (pages, key) => {
-      knownOf(key).pages = pages;
+      timelineOf(key).pages = pages;
       return ++inArchive === sliceKeys;
     });
     after = [storeEnd, archiveEnd].sort()[0];
     for (const key of [...slice.keys()].sort()) {
       if (after !== undefined && key > after) break;
-      const known = knownOf(key);
+      const known = timelineOf(key);
       if (known.lastRevision > 0) yield known;
     }
   }
@@ -179,7 +179,7 @@ class LatestChanges {
   readonly #events: WatchEvent[] = [];
   #bytes = 0;
   /** The latest change that does not fit. */
-  #firstCut: Position | undefined;
+  #firstOmitted: Position | undefined;
 
   constructor({ limit, bytesMax }: ChangesRequest) {
     this.#limit = limit;
@@ -187,11 +187,11 @@ class LatestChanges {
   }
 
   get isCut(): boolean {
-    return this.#firstCut !== undefined;
+    return this.#firstOmitted !== undefined;
   }
 
   hasRoomFor(key: ByteString, modRevision: number): boolean {
-    return this.#firstCut === undefined || latestFirst({ key, modRevision }, this.#firstCut) < 0;
+    return this.#firstOmitted === undefined || latestFirst({ key, modRevision }, this.#firstOmitted) < 0;
   }
 
   add(event: WatchEvent): void {
@@ -208,7 +208,7 @@ class LatestChanges {
     while (kept < Math.min(events.length, this.#limit) && this.#bytes < this.#bytesMax) {
       this.#bytes += eventBytes(events[kept++] as WatchEvent);
     }
-    this.#firstCut = events[kept]?.kv ?? this.#firstCut;
+    this.#firstOmitted = events[kept]?.kv ?? this.#firstOmitted;
     events.length = kept;
     return events;
   }

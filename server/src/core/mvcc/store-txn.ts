@@ -12,7 +12,7 @@ import {
   withoutValue,
 } from '../model.ts';
 import { liveAt, type Versions } from './key-history.ts';
-import { successor, tombstone, type WriteOrigin } from './key-value.ts';
+import { nextVersion, tombstone, type WriteOrigin } from './key-value.ts';
 import type { FrozenWalk } from './key-walk.ts';
 import type { Pace } from './pace.ts';
 import type { ViewedStore } from './view.ts';
@@ -54,7 +54,7 @@ export class StoreTxn {
 
   put(put: { key: ByteString; value: ByteString; lease: LeaseId }): KeyValue | undefined {
     const previous = this.#store.latest(put.key);
-    this.#record(successor(previous, put, this.#before + 1, this.#origin));
+    this.#record(nextVersion(previous, put, this.#before + 1, this.#origin));
     return previous === undefined || isTombstone(previous) ? undefined : previous;
   }
 
@@ -82,7 +82,7 @@ export class StoreTxn {
 
   /** Reads at the revision of the request, or at the current one if it has none. */
   *range(request: RangeRequest): Steps<RangeReply> {
-    const gatherer = new RangeGatherer(request);
+    const gatherer = new RangeCollector(request);
     const take = (kv: KeyValue): boolean => {
       gatherer.take(kv);
       return false;
@@ -127,7 +127,7 @@ export class StoreTxn {
   }
 }
 
-type Sorts = Pick<RangeRequest, 'sortOrder' | 'sortTarget'>;
+type SortOptions = Pick<RangeRequest, 'sortOrder' | 'sortTarget'>;
 
 /** With a small limit, the sorted list is cut to the limit when it reaches this length. */
 const sortedMax = 4_096;
@@ -136,12 +136,12 @@ const sortedMax = 4_096;
  * Builds the reply to a range request as etcd does: the count covers the whole range, filters apply before the limit,
  * and sorting considers all keys.
  */
-class RangeGatherer {
+class RangeCollector {
   readonly #request: RangeRequest;
   /** One more than the limit, to detect whether there are more keys. */
   readonly #kvsMax: number;
   readonly #compare: Comparison | undefined;
-  readonly #cutsAt: number;
+  readonly #trimAt: number;
   readonly #dropsValues: boolean;
   #kvs: KeyValue[] = [];
   #count = 0;
@@ -151,7 +151,7 @@ class RangeGatherer {
     const { limit, countOnly, keysOnly, sortTarget } = request;
     this.#kvsMax = countOnly ? 0 : limit === 0 ? Infinity : limit + 1;
     this.#compare = isSorted(request) ? comparison(request) : undefined;
-    this.#cutsAt = 2 * this.#kvsMax <= sortedMax ? sortedMax : Infinity;
+    this.#trimAt = 2 * this.#kvsMax <= sortedMax ? sortedMax : Infinity;
     this.#dropsValues = keysOnly && sortTarget !== 'value';
   }
 
@@ -160,7 +160,7 @@ class RangeGatherer {
     if (this.#compare === undefined && this.#kvs.length >= this.#kvsMax) return;
     if (this.#kvsMax === 0 || !this.#fits(kv)) return;
     this.#kvs.push(this.#dropsValues ? withoutValue(kv) : kv);
-    if (this.#compare === undefined || this.#kvs.length < this.#cutsAt) return;
+    if (this.#compare === undefined || this.#kvs.length < this.#trimAt) return;
     this.#kvs.sort(this.#compare).length = this.#kvsMax;
   }
 
@@ -187,12 +187,12 @@ class RangeGatherer {
 type Comparison = (left: KeyValue, right: KeyValue) => number;
 
 /** Keys arrive in ascending order. As in etcd, a sort target without an order means ascending. */
-function isSorted({ sortOrder, sortTarget }: Sorts): boolean {
+function isSorted({ sortOrder, sortTarget }: SortOptions): boolean {
   return sortTarget === 'key' ? sortOrder === 'descend' : true;
 }
 
 /** Keys with equal values keep their order in both directions. */
-function comparison({ sortOrder, sortTarget }: Sorts): Comparison {
+function comparison({ sortOrder, sortTarget }: SortOptions): Comparison {
   const property = {
     key: 'key',
     version: 'version',

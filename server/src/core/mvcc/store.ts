@@ -1,7 +1,7 @@
 import type { ByteString, LeaseId } from '@lockstep/client/protocol';
 import { isTombstone, type KeyRange, type KeyValue, noLease } from '../model.ts';
 import { EventLog } from './event-log.ts';
-import { compacted, countOf, latestOf, liveAt, type Versions, withNewer } from './key-history.ts';
+import { compactVersions, countOf, latestOf, liveAt, type Versions, appendVersion } from './key-history.ts';
 import { KeyIndex } from './key-index.ts';
 import { keyBytes, versionBytes, type WriteOrigin } from './key-value.ts';
 import type { FrozenWalk } from './key-walk.ts';
@@ -197,7 +197,7 @@ export class MvccStore {
     const previous = versions === undefined ? undefined : latestOf(versions);
     if (versions === undefined) this.#stateBytes += keyBytes(kv.key);
     else this.#repeatedKeyBytes += kv.key.length;
-    this.#index.set(kv.key, versions === undefined ? kv : withNewer(versions, kv), previous);
+    this.#index.set(kv.key, versions === undefined ? kv : appendVersion(versions, kv), previous);
     this.#newest = Math.max(this.#newest, kv.modRevision);
     if (previous !== undefined && !isTombstone(previous)) this.#removeLatest(previous);
     if (isTombstone(kv)) return;
@@ -276,7 +276,7 @@ export class MvccStore {
   #sweepKey(key: ByteString, revision: number): void {
     const versions = this.#index.get(key);
     if (versions === undefined) return;
-    const left = compacted(versions, revision, (version) => {
+    const left = compactVersions(versions, revision, (version) => {
       this.#stateBytes -= versionBytes(version);
       this.#repeatedKeyBytes -= key.length;
     });

@@ -1,5 +1,5 @@
 import type { Steps } from '../base/steps.ts';
-import { keepsStored, keyValueMessage } from '../messages/requests.ts';
+import { requiresExistingKey, keyValueMessage } from '../messages/requests.ts';
 import {
   type Compare,
   emptyBytes,
@@ -74,7 +74,7 @@ export function* runTxn(
 
 export function runPut(store: MvccStore, txn: StoreTxn, request: PutRequest): PutReply {
   const { key, prevKv, ignoreValue, ignoreLease } = request;
-  const stored = keepsStored(request) ? store.get(key) : undefined;
+  const stored = requiresExistingKey(request) ? store.get(key) : undefined;
   const previous = txn.put({
     key,
     value: ignoreValue ? (stored?.value ?? emptyBytes) : request.value,
@@ -84,7 +84,7 @@ export function runPut(store: MvccStore, txn: StoreTxn, request: PutRequest): Pu
 }
 
 /** etcd checks the lease first for a single put, and the key first in a transaction. */
-export function lonePutRefusal(store: MvccStore, put: PutRequest): RequestRefusal | undefined {
+export function singlePutRefusal(store: MvccStore, put: PutRequest): RequestRefusal | undefined {
   return leaseRefusal(store, put) ?? keyRefusal(store, put);
 }
 
@@ -93,7 +93,7 @@ function leaseRefusal(store: MvccStore, { lease }: PutRequest): RequestRefusal |
 }
 
 function keyRefusal(store: MvccStore, put: PutRequest): RequestRefusal | undefined {
-  if (!keepsStored(put)) return undefined;
+  if (!requiresExistingKey(put)) return undefined;
   return store.get(put.key) === undefined ? 'key_not_found' : undefined;
 }
 
@@ -151,7 +151,7 @@ function firstRefusal(
 function* pathOf(txn: StoreTxn, request: TxnRequest, limit: KeyLimit): Steps<Path> {
   let succeeded = true;
   for (const compare of request.compares) {
-    succeeded = yield* holds(txn, compare, limit);
+    succeeded = yield* conditionHolds(txn, compare, limit);
     if (!succeeded) break;
   }
   const nested: Path[] = [];
@@ -165,7 +165,7 @@ function* pathOf(txn: StoreTxn, request: TxnRequest, limit: KeyLimit): Steps<Pat
  * Returns true if the condition holds for every key of the range. An empty range is treated as a key that does not
  * exist.
  */
-function* holds(txn: StoreTxn, compare: Compare, limit: KeyLimit): Steps<boolean> {
+function* conditionHolds(txn: StoreTxn, compare: Compare, limit: KeyLimit): Steps<boolean> {
   let found = false;
   let failed = false;
   yield* txn.visit(compare, (kv) => {
@@ -174,32 +174,32 @@ function* holds(txn: StoreTxn, compare: Compare, limit: KeyLimit): Steps<boolean
     failed = !holdsFor(compare, kv);
     return failed;
   });
-  return found ? !failed : holdsForNoKey(compare);
+  return found ? !failed : holdsForMissingKey(compare);
 }
 
 /** A missing key has no value, so a comparison of the value always fails (etcd). */
-function holdsForNoKey(compare: Compare): boolean {
-  return compare.target !== 'value' && holdsFor(compare, absent);
+function holdsForMissingKey(compare: Compare): boolean {
+  return compare.target !== 'value' && holdsFor(compare, missingKey);
 }
 
-const absent = keyValueMessage.empty;
+const missingKey = keyValueMessage.empty;
 
 function holdsFor(compare: Compare, kv: KeyValue): boolean {
   switch (compare.target) {
     case 'version':
-      return decide(compare.operator, kv.version, compare.operand);
+      return applyOperator(compare.operator, kv.version, compare.operand);
     case 'create':
-      return decide(compare.operator, kv.createRevision, compare.operand);
+      return applyOperator(compare.operator, kv.createRevision, compare.operand);
     case 'mod':
-      return decide(compare.operator, kv.modRevision, compare.operand);
+      return applyOperator(compare.operator, kv.modRevision, compare.operand);
     case 'value':
-      return decide(compare.operator, kv.value, compare.operand);
+      return applyOperator(compare.operator, kv.value, compare.operand);
     case 'lease':
-      return decide(compare.operator, BigInt(kv.lease), BigInt(compare.operand));
+      return applyOperator(compare.operator, BigInt(kv.lease), BigInt(compare.operand));
   }
 }
 
-function decide<Operand extends number | string | bigint>(
+function applyOperator<Operand extends number | string | bigint>(
   operator: Compare['operator'],
   stored: Operand,
   operand: Operand,

@@ -13,7 +13,7 @@ export class EarlyElection {
   readonly #term: number;
   readonly #voters: number;
   #stepsLeft: number;
-  #untilTurn: number;
+  #untilAttempt: number;
 
   constructor(state: RaftState) {
     const voters = state.membership.voters.filter((id) => id !== state.leader);
@@ -21,7 +21,7 @@ export class EarlyElection {
     this.#term = state.term;
     this.#voters = Math.max(1, voters.length);
     this.#stepsLeft = roundsMax * this.#voters;
-    this.#untilTurn = Math.max(0, voters.indexOf(state.id));
+    this.#untilAttempt = Math.max(0, voters.indexOf(state.id));
   }
 
   /** True once a leader is known again, or a real election has begun, which must not be disturbed. */
@@ -33,13 +33,13 @@ export class EarlyElection {
   /** Returns true if this member should campaign now. */
   step(): boolean {
     this.#stepsLeft--;
-    if (this.#untilTurn-- > 0) return false;
-    this.#untilTurn = this.#voters - 1;
+    if (this.#untilAttempt-- > 0) return false;
+    this.#untilAttempt = this.#voters - 1;
     return true;
   }
 
   /** Delays this member's attempt after it has granted a pre-vote to another. */
   giveWay(): void {
-    if (this.#untilTurn < 2 * this.#voters) this.#untilTurn += 2 * this.#voters;
+    if (this.#untilAttempt < 2 * this.#voters) this.#untilAttempt += 2 * this.#voters;
   }
 }

@@ -16,7 +16,7 @@ export class Follower implements Role {
   #elapsed = 0;
   readonly #timeout: number;
   /** True if the leader has a different entry at a committed index. */
-  #isDisputed = false;
+  #hasDiverged = false;
 
   constructor(state: RaftState, transitions: Transitions) {
     this.#state = state;
@@ -100,7 +100,7 @@ export class Follower implements Role {
   #append(request: AppendRequest): void {
     const { log } = this.#state;
     const { from, commit } = request;
-    const { prevIndex, prevTerm, entries } = comparable(request, log.knownFrom);
+    const { prevIndex, prevTerm, entries } = comparablePart(request, log.knownFrom);
     if (!log.matches(prevIndex, prevTerm)) {
       return this.#mismatch(from, { index: prevIndex, term: prevTerm }, request.prevIndex);
     }
@@ -109,13 +109,13 @@ export class Follower implements Role {
     // Only these entries were compared with those of the leader.
     const last = prevIndex + entries.length;
     if (first !== undefined) {
-      if (first.index <= log.committed) return this.#contradicted(from, first.index);
+      if (first.index <= log.committed) return this.#reportConflict(from, first.index);
       // Remove conflicting entries (paper 5.3).
       if (first.index <= log.lastIndex) this.#state.truncate(first.index);
       this.#state.append(entries.slice(at));
-    } else if (this.#isDisputed && entries.length === 0) {
+    } else if (this.#hasDiverged && entries.length === 0) {
       // The leader has compacted the next entry, and would send a snapshot.
-      return this.#contradicted(from, last + 1);
+      return this.#reportConflict(from, last + 1);
     }
     log.commitTo(Math.min(commit, last));
     this.#confirm(from, last);
@@ -127,14 +127,14 @@ export class Follower implements Role {
     const { knownFrom, committed, lastIndex } = log;
     if (at.index < knownFrom) {
       // Terms never decrease within a log.
-      if (at.term > (log.termAt(knownFrom) ?? 0)) return this.#contradicted(leader, at.index);
+      if (at.term > (log.termAt(knownFrom) ?? 0)) return this.#reportConflict(leader, at.index);
       return this.#refuse(leader, refused, committed);
     }
     if (at.index > lastIndex) return this.#refuse(leader, refused, lastIndex);
     if (at.index > committed) return this.#refuse(leader, refused, committed);
-    if (at.index === knownFrom) return this.#contradicted(leader, knownFrom);
+    if (at.index === knownFrom) return this.#reportConflict(leader, knownFrom);
     // The leader goes back to the first entry that differs.
-    this.#isDisputed = true;
+    this.#hasDiverged = true;
     this.#refuse(leader, refused, Math.max(knownFrom, log.lastIndexAtMost(at.index - 1, at.term)));
   }
 
@@ -154,7 +154,7 @@ export class Follower implements Role {
    * entries (leader completeness, paper 5.4.3), unless other members have lost entries that they
    * acknowledged.
    */
-  #contradicted(leader: MemberId, index: number): void {
+  #reportConflict(leader: MemberId, index: number): void {
     this.#state.conflict = { type: 'contradiction', leader, index };
   }
 
@@ -190,7 +190,7 @@ export class Follower implements Role {
     }
     if (index <= state.log.committed) {
       // A snapshot before `knownFrom` is outdated, so the leader continues with an append.
-      if (index >= state.log.knownFrom) this.#contradicted(message.from, index);
+      if (index >= state.log.knownFrom) this.#reportConflict(message.from, index);
       return;
     }
     state.log.restore(message.snapshot);
@@ -230,7 +230,7 @@ export class Follower implements Role {
 }
 
 /** Skips the entries up to `knownFrom`, which cannot be compared with the log. */
-function comparable(
+function comparablePart(
   request: AppendRequest,
   knownFrom: number,
 ): Pick<AppendRequest, 'prevIndex' | 'prevTerm' | 'entries'> {

@@ -113,8 +113,8 @@ function withChanges(current: Membership, changes: readonly MemberChange[]): Mem
 
 function symmetricDifference(left: readonly MemberId[], right: readonly MemberId[]): number {
   const onlyLeft = left.filter((member) => !right.includes(member)).length;
-  const onlyRight = right.filter((member) => !left.includes(member)).length;
-  return onlyLeft + onlyRight;
+  const onlyPermission = right.filter((member) => !left.includes(member)).length;
+  return onlyLeft + onlyPermission;
 }
 
 function sorted(members: readonly MemberId[]): MemberId[] {

@@ -71,8 +71,8 @@ const quorums: [size: number, confirmations: number, committed: boolean][] = [
   [5, 2, true],
 ];
 for (const [size, confirmations, committed] of quorums) {
-  const verb = committed ? 'commit' : 'do not commit';
-  test(`paper 5.3: the leader and ${confirmations} others of ${size} voters ${verb}`, () => {
+  const command = committed ? 'commit' : 'do not commit';
+  test(`paper 5.3: the leader and ${confirmations} others of ${size} voters ${command}`, () => {
     const voters = Array.from({ length: size }, (_, at) => `${at + 1}`);
     const rig = settledLeader({ voters });
     rig.act((raft) => raft.propose(x, 1));
@@ -129,8 +129,8 @@ const consistency: [prev: [number, number], success: boolean, hint: [number, num
   [[1, 4], false, [0, 0]],
 ];
 for (const [prev, success, [hintIndex, hintTerm]] of consistency) {
-  const verb = success ? 'takes' : 'refuses';
-  test(`paper 5.3: a follower with the log 1@1 2@2 ${verb} entries after ${prev.join('@')}`, () => {
+  const command = success ? 'takes' : 'refuses';
+  test(`paper 5.3: a follower with the log 1@1 2@2 ${command} entries after ${prev.join('@')}`, () => {
     const rig = new Rig({ log: [1, 2] });
     rig.gets('2', append(prev, []), 4);
     const [reply] = replies(rig);

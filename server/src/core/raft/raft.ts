@@ -48,7 +48,7 @@ export class Raft {
   readonly #forwardedBatches = new Set<string>();
   #lastBatch = 0;
   #written: HardState;
-  #early: EarlyElection | undefined;
+  #earlyElection: EarlyElection | undefined;
 
   constructor(options: RaftOptions, recovery: RaftRecovery) {
     this.#state = new RaftState(options, recovery);
@@ -138,17 +138,17 @@ export class Raft {
    */
   leaderGone(): void {
     if (this.#role.name !== 'follower' || !this.#state.options.preVote) return;
-    this.#early = new EarlyElection(this.#state);
+    this.#earlyElection = new EarlyElection(this.#state);
     this.#state.leader = noMember;
   }
 
   /** Returns false if no further step is needed. */
   earlyStep(termMin: number): boolean {
-    if (this.#early?.isOver !== false || this.#state.conflict !== undefined) {
-      this.#early = undefined;
+    if (this.#earlyElection?.isOver !== false || this.#state.conflict !== undefined) {
+      this.#earlyElection = undefined;
       return false;
     }
-    if (this.#early.step()) this.campaign(termMin);
+    if (this.#earlyElection.step()) this.campaign(termMin);
     return true;
   }
 
@@ -193,8 +193,8 @@ export class Raft {
     if (this.#state.conflict !== undefined) return;
     if (message.type === 'voteRequest') return this.#voteRequest(message);
     if (message.type === 'forwardedProposal' && !this.#isFirstDelivery(message)) return;
-    if (message.term > this.#state.term) this.#higherTerm(message);
-    if (message.term < this.#state.term) return this.#lowerTerm(message);
+    if (message.term > this.#state.term) this.#onHigherTerm(message);
+    if (message.term < this.#state.term) return this.#onLowerTerm(message);
     const role = this.#role;
     role.step(message);
     // A candidate becomes a follower when the leader sends a message, and must then process the message as a
@@ -218,12 +218,12 @@ export class Raft {
   }
 
   /** Adopts a higher term, except from a granted pre-vote: no member is in that term yet. */
-  #higherTerm(message: Message): void {
+  #onHigherTerm(message: Message): void {
     if (message.type === 'voteReply' && message.preVote && message.granted) return;
     this.#becomeFollower(message.term, isFromLeader(message) ? message.from : noMember);
   }
 
-  #lowerTerm(message: Message): void {
+  #onLowerTerm(message: Message): void {
     if (message.type === 'forwardedProposal') {
       this.#state.dropForwarded(message, 'no_leader');
     }
@@ -255,7 +255,7 @@ export class Raft {
     if (!free || !state.log.isUpToDate(request.lastIndex, request.lastTerm)) {
       return this.#reply(request, false, state.term);
     }
-    if (request.preVote) this.#giveWay(request.from);
+    if (request.preVote) this.#backOff(request.from);
     else {
       state.vote = request.from;
       if (this.#role.name === 'follower') this.#role.resetElectionTimeout();
@@ -267,9 +267,9 @@ export class Raft {
    * If two members campaign concurrently, the one with the higher ID withdraws to avoid a split
    * vote.
    */
-  #giveWay(to: MemberId): void {
-    if (this.#early === undefined) return;
-    this.#early.giveWay();
+  #backOff(to: MemberId): void {
+    if (this.#earlyElection === undefined) return;
+    this.#earlyElection.giveWay();
     if (this.#role.name === 'preCandidate' && to < this.id)
       this.#becomeFollower(this.term, noMember);
   }

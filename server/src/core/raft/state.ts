@@ -116,7 +116,7 @@ export class RaftState {
     this.#termSteps = new Random(~options.seed >>> 0);
     this.log = new RaftLog(recovery.snapshot);
     this.log.append(recovery.entries);
-    const commit = Math.max(recovery.hardState.commit, provenCommit(recovery.entries));
+    const commit = Math.max(recovery.hardState.commit, impliedCommit(recovery.entries));
     this.log.commitTo(Math.min(commit, this.log.lastIndex));
     // A torn write may have kept entries of a new term but lost the hard state.
     this.term = Math.max(recovery.hardState.term, this.log.lastTerm);
@@ -183,7 +183,7 @@ export class RaftState {
  * a member whose membership is two changes old could win an election with a majority that overlaps no quorum of the
  * newest membership.
  */
-function provenCommit(entries: readonly Entry[]): number {
+function impliedCommit(entries: readonly Entry[]): number {
   const changes = entries.filter((entry) => entry.kind === 'membership');
   return changes[changes.length - 2]?.index ?? 0;
 }

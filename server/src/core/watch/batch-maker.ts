@@ -1,6 +1,6 @@
 import type { KeyValue, WatchBatch, WatchSpec } from '../model.ts';
 import type { WatchSource } from './watch-spec.ts';
-import { contentOf, eventFor, passesFilters } from './watch-spec.ts';
+import { contentKeyOf, eventFor, passesFilters } from './watch-spec.ts';
 
 /**
  * Creates the batches of one revision, or of a part of it. Watches with the same events share one batch, so that an API encodes each
@@ -12,7 +12,7 @@ export class BatchMaker {
   readonly #events: readonly KeyValue[];
   readonly #more: boolean;
   /** Keyed by the positions of the events and the options that affect their content. */
-  readonly #made = new Map<string, WatchBatch>();
+  readonly #cache = new Map<string, WatchBatch>();
   #end: WatchBatch | undefined;
 
   /** @param more whether events of the revision follow. */
@@ -30,15 +30,15 @@ export class BatchMaker {
   for(spec: WatchSpec, positions: readonly number[]): WatchBatch | undefined {
     const seen = positions.filter((at) => passesFilters(spec, this.#events[at] as KeyValue));
     if (seen.length === 0) return undefined;
-    const name = `${contentOf(spec)}${seen.join()}`;
-    let batch = this.#made.get(name);
+    const name = `${contentKeyOf(spec)}${seen.join()}`;
+    let batch = this.#cache.get(name);
     if (batch === undefined) {
       const events = seen.map((at) => {
         const kv = this.#events[at] as KeyValue;
         return eventFor(spec, kv, () => this.#source.before(kv.key, this.#revision));
       });
       batch = { revision: this.#revision, events, more: this.#more };
-      this.#made.set(name, batch);
+      this.#cache.set(name, batch);
     }
     return batch;
   }

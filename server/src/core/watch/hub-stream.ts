@@ -220,10 +220,10 @@ export class HubStream {
 
   deliver(ids: readonly number[], watches: readonly Iterable<Watch>[], batch: WatchBatch): void {
     this.sink.events(ids, batch);
-    for (const each of watches) for (const watch of each) this.#spend(watch, batch);
+    for (const each of watches) for (const watch of each) this.#spendCredit(watch, batch);
   }
 
-  #spend(watch: Watch, { revision, more }: WatchBatch): void {
+  #spendCredit(watch: Watch, { revision, more }: WatchBatch): void {
     watch.isPartial = more;
     if (more) return;
     if (watch.progressNotify) watch.servedInRound = this.#host.round;
@@ -311,7 +311,7 @@ export class HubStream {
         watches.map(({ id }) => id),
         batch,
       );
-      for (const watch of watches) this.#spend(watch, batch);
+      for (const watch of watches) this.#spendCredit(watch, batch);
     }
   }
 

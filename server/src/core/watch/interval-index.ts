@@ -98,7 +98,7 @@ function insert<Value>(
   }
   if (order < 0) node.left = insert(node.left, start, end, value);
   else node.right = insert(node.right, start, end, value);
-  return balanced(node);
+  return rebalance(node);
 }
 
 function remove<Value>(
@@ -115,7 +115,7 @@ function remove<Value>(
     node.values.delete(value);
     if (node.values.size === 0) return joined(node.left, node.right);
   }
-  return balanced(node);
+  return rebalance(node);
 }
 
 /** Joins two subtrees of similar height; all keys of `left` are lower. */
@@ -127,18 +127,18 @@ function joined<Value>(
   const [first, rest] = withoutFirst(right);
   first.left = left;
   first.right = rest;
-  return balanced(first);
+  return rebalance(first);
 }
 
 function withoutFirst<Value>(node: Node<Value>): [Node<Value>, Node<Value> | undefined] {
   if (node.left === undefined) return [node, node.right];
   const [first, rest] = withoutFirst(node.left);
   node.left = rest;
-  return [first, balanced(node)];
+  return [first, rebalance(node)];
 }
 
 /** Rebalances `node`, whose subtrees may differ in height by two. */
-function balanced<Value>(node: Node<Value>): Node<Value> {
+function rebalance<Value>(node: Node<Value>): Node<Value> {
   const { left, right } = node;
   const difference = heightOf(left) - heightOf(right);
   if (left !== undefined && difference > 1) {

@@ -17,7 +17,7 @@ import {
   type WatchEnd,
   type WatchSpec,
 } from '../model.ts';
-import { successor, tombstone } from '../mvcc/key-value.ts';
+import { nextVersion, tombstone } from '../mvcc/key-value.ts';
 import { type HubStream, WatchHub } from './watch-hub.ts';
 import type { WatchSource } from './watch-spec.ts';
 
@@ -84,7 +84,7 @@ class ListSource implements WatchSource {
         const newest = this.newest(key, revision);
         if (!random.oneIn(4)) {
           const value = bytes(String(revision));
-          return [successor(newest, { key, value, lease: noLease }, revision)];
+          return [nextVersion(newest, { key, value, lease: noLease }, revision)];
         }
         return newest === undefined || newest.version === 0 ? [] : [tombstone(key, revision)];
       });

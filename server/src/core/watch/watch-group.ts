@@ -1,6 +1,6 @@
 import type { KeyValue, WatchSpec } from '../model.ts';
 import { IntervalIndex } from './interval-index.ts';
-import { optionsOf } from './watch-spec.ts';
+import { optionsKeyOf } from './watch-spec.ts';
 
 export interface GroupMember<Stream> {
   readonly id: number;
@@ -96,7 +96,7 @@ export class WatchGroups<Stream, Watch extends GroupMember<Stream>> {
     const { spec } = group;
     const key = soleKey(spec);
     if (key === undefined) {
-      this.#bySpec.delete(nameOf(spec));
+      this.#bySpec.delete(specKeyOf(spec));
       for (const range of spec.ranges) this.#ranges.remove(range, group);
       return;
     }
@@ -113,9 +113,9 @@ export class WatchGroups<Stream, Watch extends GroupMember<Stream>> {
 
   #find(spec: WatchSpec): WatchGroup<Stream, Watch> | undefined {
     const key = soleKey(spec);
-    if (key === undefined) return this.#bySpec.get(nameOf(spec));
-    const options = optionsOf(spec);
-    return this.#ofKey(key).find((group) => optionsOf(group.spec) === options);
+    if (key === undefined) return this.#bySpec.get(specKeyOf(spec));
+    const options = optionsKeyOf(spec);
+    return this.#ofKey(key).find((group) => optionsKeyOf(group.spec) === options);
   }
 
   #create(spec: WatchSpec): WatchGroup<Stream, Watch> {
@@ -126,7 +126,7 @@ export class WatchGroups<Stream, Watch extends GroupMember<Stream>> {
       this.#byKey.set(key, others.length === 0 ? group : [...others, group]);
       return group;
     }
-    this.#bySpec.set(nameOf(spec), group);
+    this.#bySpec.set(specKeyOf(spec), group);
     for (const range of spec.ranges) this.#ranges.add(range, group);
     return group;
   }
@@ -164,9 +164,9 @@ function soleKey({ ranges }: WatchSpec): string | undefined {
 }
 
 /** Equivalent specs have the same key. */
-function nameOf(spec: WatchSpec): string {
+function specKeyOf(spec: WatchSpec): string {
   const ranges = spec.ranges.map(
     ({ key, rangeEnd }) => `${key.length},${rangeEnd.length},${key}${rangeEnd}`,
   );
-  return `${optionsOf(spec)};${[...new Set(ranges)].sort().join('')}`;
+  return `${optionsKeyOf(spec)};${[...new Set(ranges)].sort().join('')}`;
 }

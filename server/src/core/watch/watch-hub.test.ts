@@ -9,7 +9,7 @@ import {
   type WatchEnd,
   type WatchSpec,
 } from '../model.ts';
-import { successor, tombstone } from '../mvcc/key-value.ts';
+import { nextVersion, tombstone } from '../mvcc/key-value.ts';
 import { WatchHub } from './watch-hub.ts';
 import type { WatchSource } from './watch-spec.ts';
 
@@ -56,7 +56,7 @@ function recordingSink(received: string[], name: string, ready = (): boolean => 
 function put(source: FirstWrites, ...keys: string[]): KeyValue[] {
   const revision = ++source.revision;
   const events = keys.map((key) =>
-    successor(undefined, { key: bytes(key), value: emptyBytes, lease: noLease }, revision),
+    nextVersion(undefined, { key: bytes(key), value: emptyBytes, lease: noLease }, revision),
   );
   source.all.push(...events);
   return events;

@@ -34,17 +34,17 @@ export class WatchHub {
   readonly #groups = new WatchGroups<HubStream, Watch>();
   readonly #streams = new Set<HubStream>();
   /** Streams that have to read the event log, longest waiting first. */
-  readonly #working = new Set<HubStream>();
+  readonly #catchingUp = new Set<HubStream>();
   readonly #notified = new Set<HubStream>();
   /** Watches that start in the future, by start revision. */
-  readonly #awaited = new Map<number, Set<Watch>>();
+  readonly #futureWatches = new Map<number, Set<Watch>>();
   /** Batches created while catching up, oldest first. */
   readonly #batches = new Map<string, BatchMaker>();
   /** The compaction revision at which `#batches` was filled. */
   #batchesAt = 0;
   readonly #host: StreamHost;
   /** Where live watches continue, while the hub delivers many events in slices. */
-  #late: WatchPosition | undefined;
+  #backlogAt: WatchPosition | undefined;
   /** Live watches that have received part of the revision at `#backlogAt`. */
   readonly #partial = new Set<Watch>();
   #watches = 0;
@@ -80,10 +80,10 @@ export class WatchHub {
 
   /** Publishes the events of an applied command, which may have several revisions. The source has them already. */
   publish(events: readonly KeyValue[]): void {
-    if (events.length === 0 && this.#awaited.size > 0) this.#startOvertaken();
-    if (this.#late !== undefined) return;
+    if (events.length === 0 && this.#futureWatches.size > 0) this.#startOvertaken();
+    if (this.#backlogAt !== undefined) return;
     if (events.length > this.#eventsPerPart) {
-      this.#late = { revision: (events[0] as KeyValue).modRevision, part: 0 };
+      this.#backlogAt = { revision: (events[0] as KeyValue).modRevision, part: 0 };
       return;
     }
     let start = 0;
@@ -128,7 +128,7 @@ export class WatchHub {
     }
     for (const [stream, byBatch] of deliveries) {
       if (!stream.accepts({ revision, part: 0 })) continue;
-      for (const [batch, { ids, watches }] of byBatch) stream.deliver(joined(ids), watches, batch);
+      for (const [batch, { ids, watches }] of byBatch) stream.deliver(concatIds(ids), watches, batch);
     }
   }
 
@@ -154,12 +154,12 @@ export class WatchHub {
     for (let left = this.#eventsPerPart; left > 0; ) {
       const part = reader.read();
       if (part === undefined) {
-        this.#late = undefined;
+        this.#backlogAt = undefined;
         for (const stream of this.#streams) stream.settleSynced();
         return;
       }
       this.#publishPart(part);
-      this.#late = part.next;
+      this.#backlogAt = part.next;
       left -= part.events.length;
     }
   }
@@ -197,33 +197,33 @@ export class WatchHub {
 
   #allFallBehind(position: WatchPosition): void {
     for (const stream of this.#streams) stream.fallBehind(position);
-    this.#late = undefined;
+    this.#backlogAt = undefined;
     this.#partial.clear();
   }
 
   get #livePosition(): WatchPosition {
-    return this.#late ?? { revision: this.#source.revision + 1, part: 0 };
+    return this.#backlogAt ?? { revision: this.#source.revision + 1, part: 0 };
   }
 
   #startAwaited(revision: number): void {
-    const awaited = this.#awaited.get(revision);
+    const awaited = this.#futureWatches.get(revision);
     if (awaited === undefined) return;
-    this.#awaited.delete(revision);
+    this.#futureWatches.delete(revision);
     for (const watch of awaited) watch.stream.arrived(watch);
   }
 
   /** True if {@link work} should be called soon. */
   get hasWork(): boolean {
-    return this.#working.size > 0 || this.#late !== undefined;
+    return this.#catchingUp.size > 0 || this.#backlogAt !== undefined;
   }
 
   work(): void {
-    if (this.#late !== undefined) this.#publishSlice(this.#late);
-    let left = Math.min(streamsPerSlice, this.#working.size);
-    for (const stream of this.#working) {
+    if (this.#backlogAt !== undefined) this.#publishSlice(this.#backlogAt);
+    let left = Math.min(streamsPerSlice, this.#catchingUp.size);
+    for (const stream of this.#catchingUp) {
       stream.catchUp();
       // Move the stream to the end of the queue.
-      if (this.#working.delete(stream)) this.#working.add(stream);
+      if (this.#catchingUp.delete(stream)) this.#catchingUp.add(stream);
       if (--left === 0) return;
     }
   }
@@ -233,7 +233,7 @@ export class WatchHub {
    * determines the interval.
    */
   progressDue(): void {
-    if (this.#late !== undefined) return;
+    if (this.#backlogAt !== undefined) return;
     for (const stream of this.#notified) stream.progress();
     this.#round++;
   }
@@ -260,9 +260,9 @@ export class WatchHub {
 
   /** Starts future watches whose start revision was reached without an event. */
   #startOvertaken(): void {
-    for (const [revision, awaited] of this.#awaited) {
+    for (const [revision, awaited] of this.#futureWatches) {
       if (revision > this.#source.revision) continue;
-      this.#awaited.delete(revision);
+      this.#futureWatches.delete(revision);
       for (const watch of awaited) watch.stream.overtaken(watch);
     }
   }
@@ -296,18 +296,18 @@ export class WatchHub {
         this.#watches += change;
       },
       awaits: (watch) => {
-        const others = this.#awaited.get(watch.next);
-        if (others === undefined) this.#awaited.set(watch.next, new Set([watch]));
+        const others = this.#futureWatches.get(watch.next);
+        if (others === undefined) this.#futureWatches.set(watch.next, new Set([watch]));
         else others.add(watch);
       },
       noLongerAwaits: (watch) => {
-        const awaited = this.#awaited.get(watch.next);
+        const awaited = this.#futureWatches.get(watch.next);
         awaited?.delete(watch);
-        if (awaited?.size === 0) this.#awaited.delete(watch.next);
+        if (awaited?.size === 0) this.#futureWatches.delete(watch.next);
       },
       setWork: (stream, has) => {
-        if (has) this.#working.add(stream);
-        else this.#working.delete(stream);
+        if (has) this.#catchingUp.add(stream);
+        else this.#catchingUp.delete(stream);
       },
       setNotified: (stream, is) => {
         if (is) this.#notified.add(stream);
@@ -315,7 +315,7 @@ export class WatchHub {
       },
       forget: (stream) => {
         this.#streams.delete(stream);
-        this.#working.delete(stream);
+        this.#catchingUp.delete(stream);
         this.#notified.delete(stream);
       },
     };
@@ -341,7 +341,7 @@ export class WatchHub {
 }
 
 /** Does not modify the lists, because sinks may still use them. */
-function joined(lists: readonly (readonly number[])[]): readonly number[] {
+function concatIds(lists: readonly (readonly number[])[]): readonly number[] {
   const [first] = lists;
   return lists.length === 1 && first !== undefined ? first : lists.flat();
 }

@@ -8,13 +8,13 @@ import {
 } from '../model.ts';
 
 /** Watches with the same content key receive an event in the same form. */
-export function contentOf({ prevKv, keysOnly }: WatchSpec): string {
+export function contentKeyOf({ prevKv, keysOnly }: WatchSpec): string {
   return `${prevKv ? 'p' : ''}${keysOnly ? 'k' : ''}`;
 }
 
 /** Watches with the same ranges and options key receive identical events. */
-export function optionsOf(spec: WatchSpec): string {
-  return `${contentOf(spec)}${spec.noPut ? 'd' : ''}${spec.noDelete ? 'w' : ''}`;
+export function optionsKeyOf(spec: WatchSpec): string {
+  return `${contentKeyOf(spec)}${spec.noPut ? 'd' : ''}${spec.noDelete ? 'w' : ''}`;
 }
 
 export function passesFilters({ noPut, noDelete }: WatchSpec, kv: KeyValue): boolean {

@@ -27,7 +27,7 @@ export class CallStatus {
     const code = headers['grpc-status'];
     if (code !== undefined) {
       this.#code = /^\d+$/.test(code) ? Number(code) : grpcCodes.unknown;
-      this.#message = decoded(headers['grpc-message'] ?? '');
+      this.#message = percentDecode(headers['grpc-message'] ?? '');
       if (this.#message === raftStopped) {
         this.#code = grpcCodes.unavailable;
         this.#message = 'etcdserver: server stopped';
@@ -39,7 +39,7 @@ export class CallStatus {
   }
 }
 
-function decoded(message: string): string {
+function percentDecode(message: string): string {
   if (!message.includes('%')) return message;
   try {
     return decodeURIComponent(message);
@@ -49,9 +49,9 @@ function decoded(message: string): string {
 }
 
 /** @param error `reason` is OpenSSL's, such as "sslv3 alert bad certificate". */
-export function sentence(error: (Error & { code?: string; reason?: string }) | undefined): string {
+export function describeError(error: (Error & { code?: string; reason?: string }) | undefined): string {
   if (error === undefined) return 'the connection was lost';
-  if (error.cause instanceof Error) return sentence(error.cause);
+  if (error.cause instanceof Error) return describeError(error.cause);
   if (error.code === 'ECONNREFUSED') return 'connection refused';
   if (error.code === 'ECONNRESET') return 'connection reset';
   if (error.code === 'ENOTFOUND' || error.code === 'EAI_AGAIN') return 'no such host';

@@ -21,7 +21,7 @@ import {
 import { type HeaderBlock, HeaderBlocks, headerBytesMax } from '../http2/header-blocks.ts';
 import { ReceiveWindow } from '../http2/receive-window.ts';
 import { GrpcError, grpcCodes } from '../messages/status.ts';
-import { NotSentError, sentence } from './call-status.ts';
+import { NotSentError, describeError } from './call-status.ts';
 import {
   ClientStream,
   type StreamHost,
@@ -32,13 +32,13 @@ import { FrameWriter } from './frame-writer.ts';
 import { withPrefix } from './messages.ts';
 import { OpenStreams } from './open-streams.ts';
 import { SharedWindow } from './shared-window.ts';
-import { type CheckedConnection, Patience, SilenceCheck } from './silence.ts';
+import { type CheckedConnection, TimeoutBackoff, LivenessCheck } from './silence.ts';
 
 /** etcd disconnects clients that ping more often than every 5 s. */
 const pingEveryMs = 10_000;
 
 /** The connection window is never exhausted, so an unread response stalls only its own stream. */
-const opening = Buffer.concat([
+const openingFrames = Buffer.concat([
   preface,
   settingsFrame([
     [settingIds.enablePush, 0],
@@ -52,9 +52,9 @@ const opening = Buffer.concat([
  * The remaining streams are reserved for unary calls, which would otherwise wait behind watches
  * forever.
  */
-const lastingShare = 3 / 4;
+const streamingShare = 3 / 4;
 
-const ignored: StreamListener = { headers: () => {}, data: () => {}, closed: () => {} };
+const noopListener: StreamListener = { headers: () => {}, data: () => {}, closed: () => {} };
 
 export interface ConnectionOptions {
   readonly clock?: Clock | undefined;
@@ -65,7 +65,7 @@ export interface ConnectionOptions {
    * Without it, a silent server is pinged.
    */
   readonly question?: Buffer;
-  readonly patience?: Patience;
+  readonly patience?: TimeoutBackoff;
 }
 
 /** The client side of an HTTP/2 connection (RFC 9113). */
@@ -84,9 +84,9 @@ export class ClientConnection {
   readonly #streams = new OpenStreams();
   /** Streams that wait until the server allows more. */
   readonly #waiting = new Set<ClientStream>();
-  readonly #silence: SilenceCheck;
-  readonly #question: Buffer | undefined;
-  #asked: ClientStream | undefined;
+  readonly #liveness: LivenessCheck;
+  readonly #probe: Buffer | undefined;
+  #probeStream: ClientStream | undefined;
   #pingedAt = Number.NEGATIVE_INFINITY;
   #setEstablished = (): void => {};
   #setFailed = (_error: NotSentError): void => {};
@@ -94,7 +94,7 @@ export class ClientConnection {
   /** Concurrent streams that the server allows: none before its settings arrive. */
   #streamsMax = 0;
   /** Open streams of streaming calls. */
-  #lasting = 0;
+  #streamingCalls = 0;
   /** The initial send window of a stream. */
   #streamWindow = initialWindow;
   #nextId: number;
@@ -110,7 +110,7 @@ export class ClientConnection {
       clock = new SystemClock(),
       firstId = 1,
       question,
-      patience = new Patience(1),
+      patience = new TimeoutBackoff(1),
     } = options;
     this.clock = clock;
     this.established = new Promise((resolve, reject) => {
@@ -119,7 +119,7 @@ export class ClientConnection {
     });
     // The streams that wait for the connection fail with the same error.
     this.established.catch(() => {});
-    this.#question = question;
+    this.#probe = question;
     this.#socket = socket;
     this.#nextId = firstId;
     this.#writer = new FrameWriter(socket, clock);
@@ -131,10 +131,10 @@ export class ClientConnection {
       window: this.#sendWindow,
       closed: (stream) => this.#streamClosed(stream),
     };
-    this.#silence = new SilenceCheck(
+    this.#liveness = new LivenessCheck(
       {
         isUsed: () => !this.#hasSettings || this.#streams.size + this.#waiting.size > 0,
-        ask: () => this.#ask(),
+        ask: () => this.#sendProbe(),
         giveUp: () => this.close('the server is not responding'),
       },
       clock,
@@ -148,8 +148,8 @@ export class ClientConnection {
     socket.once('end', () => {
       this.#isEnding = true;
     });
-    socket.once('close', () => this.close(sentence(failure)));
-    socket.write(opening);
+    socket.once('close', () => this.close(describeError(failure)));
+    socket.write(openingFrames);
   }
 
   /** Whether new streams can be opened. */
@@ -162,12 +162,12 @@ export class ClientConnection {
    * Whether another streaming call can start immediately. True until the server reports its limit.
    */
   get hasRoom(): boolean {
-    return this.isOpen && (!this.#hasSettings || this.#lasting < this.streamingMax);
+    return this.isOpen && (!this.#hasSettings || this.#streamingCalls < this.streamingMax);
   }
 
   /** The number of concurrent streaming calls that the limit of the server permits. */
   get streamingMax(): number {
-    return Math.floor(this.#streamsMax * lastingShare);
+    return Math.floor(this.#streamsMax * streamingShare);
   }
 
   /**
@@ -188,7 +188,7 @@ export class ClientConnection {
   open(block: Buffer, listener: StreamListener, isLasting = false): ClientStream {
     if (!this.isOpen) throw new NotSentError(grpcCodes.unavailable, 'the connection is closed');
     const stream = new ClientStream(this.#host, block, listener, isLasting);
-    if (isLasting) this.#lasting++;
+    if (isLasting) this.#streamingCalls++;
     if (this.#streams.size < this.#streamsMax) this.#start(stream);
     else this.#waiting.add(stream);
     return stream;
@@ -204,7 +204,7 @@ export class ClientConnection {
   }
 
   /** Closes the connection and all its streams. */
-  close(why = sentence(undefined)): void {
+  close(why = describeError(undefined)): void {
     if (this.#isClosed) return;
     this.#socket.destroy();
     this.#closed(why);
@@ -212,7 +212,7 @@ export class ClientConnection {
 
   #closed(why: string): void {
     this.#isClosed = true;
-    this.#silence.stop();
+    this.#liveness.stop();
     this.#setFailed(new NotSentError(grpcCodes.unavailable, why));
     for (const stream of [...this.#streams.all(), ...this.#waiting]) {
       // The server may have processed any request that has a stream id.
@@ -222,15 +222,15 @@ export class ClientConnection {
   }
 
   /** See {@link CheckedConnection}. */
-  #ask(): boolean {
+  #sendProbe(): boolean {
     // No probe is needed while the server has yet to send its settings.
     if (!this.#hasSettings) return true;
     const hasRoom = this.#streams.size < this.#streamsMax && this.#nextId <= windowMax;
-    if (this.#question !== undefined && hasRoom && !this.#isRetired) {
-      this.#asked?.cancel(new GrpcError(grpcCodes.canceled, 'superseded by a newer request'));
-      this.#asked = new ClientStream(this.#host, this.#question, ignored);
-      this.#asked.send(withPrefix(new Uint8Array()), true);
-      this.#start(this.#asked);
+    if (this.#probe !== undefined && hasRoom && !this.#isRetired) {
+      this.#probeStream?.cancel(new GrpcError(grpcCodes.canceled, 'superseded by a newer request'));
+      this.#probeStream = new ClientStream(this.#host, this.#probe, noopListener);
+      this.#probeStream.send(withPrefix(new Uint8Array()), true);
+      this.#start(this.#probeStream);
       return true;
     }
     const now = this.clock.monotonicMs();
@@ -263,8 +263,8 @@ export class ClientConnection {
   #retire(why: string, lastId: number): void {
     this.#isRetired = true;
     this.#isEnding = true;
-    const ignored = this.#streams.all().filter(({ id }) => id > lastId);
-    for (const stream of [...ignored, ...this.#waiting]) {
+    const noopListener = this.#streams.all().filter(({ id }) => id > lastId);
+    for (const stream of [...noopListener, ...this.#waiting]) {
       stream.close(new NotSentError(grpcCodes.unavailable, why));
     }
     this.end();
@@ -273,7 +273,7 @@ export class ClientConnection {
   #streamClosed(stream: ClientStream): void {
     if (stream.id === 0) this.#waiting.delete(stream);
     else this.#streams.delete(stream);
-    if (stream.isLasting) this.#lasting--;
+    if (stream.isLasting) this.#streamingCalls--;
     if (this.#isClosed) return;
     if (this.#waiting.size > 0) this.#startWaiting();
     if (this.#isEnding) this.end();
@@ -302,7 +302,7 @@ export class ClientConnection {
   #frame(type: number, flags: number, id: number, payload: Buffer): void {
     if (this.#isClosed) return;
     // A proxy answers pings and updates the connection window even if the server behind it hangs.
-    if (id !== 0 || !this.#hasSettings) this.#silence.heard();
+    if (id !== 0 || !this.#hasSettings) this.#liveness.heard();
     if (!this.#hasSettings && type !== frameTypes.settings)
       throw protocolError('the first frame must be SETTINGS');
     if (this.#headers.isOpen && type !== frameTypes.continuation)
@@ -326,7 +326,7 @@ export class ClientConnection {
       case frameTypes.goaway:
         return this.#goaway(id, payload);
       case frameTypes.windowUpdate:
-        return this.#widen(id, payload);
+        return this.#windowUpdate(id, payload);
       default:
       // PRIORITY has no meaning for clients, and unknown frame types are ignored (RFC 9113, 5.5).
     }
@@ -387,7 +387,7 @@ export class ClientConnection {
   #ping(flags: number, id: number, payload: Buffer): void {
     if (id !== 0) throw protocolError('PING must be sent on stream 0');
     checkSize(payload, 8);
-    if (flags & frameFlags.ack) return this.#silence.heard();
+    if (flags & frameFlags.ack) return this.#liveness.heard();
     const answer = frameOf(frameTypes.ping, frameFlags.ack, 0, payload.length);
     answer.set(payload, frameHeadBytes);
     this.#writer.reply(answer);
@@ -403,7 +403,7 @@ export class ClientConnection {
     this.#retire(why, lastId);
   }
 
-  #widen(id: number, payload: Buffer): void {
+  #windowUpdate(id: number, payload: Buffer): void {
     checkSize(payload, 4);
     const bytes = payload.readUInt32BE(0) & windowMax;
     if (bytes === 0) throw protocolError('the WINDOW_UPDATE increment must not be 0');

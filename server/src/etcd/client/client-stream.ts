@@ -5,7 +5,7 @@ import { GrpcError } from '../messages/status.ts';
 import type { FrameWriter } from './frame-writer.ts';
 import type { SharedWindow } from './shared-window.ts';
 
-const nothing = Buffer.alloc(0);
+const emptyBuffer = Buffer.alloc(0);
 
 /** Receive window of a stream: large enough to receive a page of large values without pauses. */
 export const streamWindowBytes = 4 * 1024 * 1024;
@@ -84,10 +84,10 @@ export class ClientStream {
   push(): void {
     if (this.#id === 0 || this.#isClosed) return;
     for (let part = this.#unsent[0]; part !== undefined; part = this.#unsent[0]) {
-      const room = Math.max(0, Math.min(this.#sendWindow, this.#host.window.bytes));
-      if (part.length > room) {
-        if (room > 0) this.#sendData(part.subarray(0, room), false);
-        this.#unsent[0] = part.subarray(room);
+      const available = Math.max(0, Math.min(this.#sendWindow, this.#host.window.bytes));
+      if (part.length > available) {
+        if (available > 0) this.#sendData(part.subarray(0, available), false);
+        this.#unsent[0] = part.subarray(available);
         // The server widens the stream's own window for this stream alone.
         if (this.#sendWindow > 0) this.#host.window.wait(this);
         return;
@@ -95,7 +95,7 @@ export class ClientStream {
       this.#unsent.shift();
       this.#sendData(part, this.#isComplete && this.#unsent.length === 0);
     }
-    if (this.#isComplete && !this.#hasSentEnd) this.#sendData(nothing, true);
+    if (this.#isComplete && !this.#hasSentEnd) this.#sendData(emptyBuffer, true);
   }
 
   #sendData(bytes: Buffer, isLast: boolean): void {
@@ -150,7 +150,7 @@ export class ClientStream {
     if (!this.#hasSentEnd) {
       // Servers treat resets of finished streams as an attack, so reset only if a message is
       // incomplete.
-      if (this.#unsent.length === 0) this.#sendData(nothing, true);
+      if (this.#unsent.length === 0) this.#sendData(emptyBuffer, true);
       else this.#reset();
     }
     this.close();

@@ -24,7 +24,7 @@ import { type ClientPorts, dial, type EtcdTls, urlOf } from './dialing.ts';
 import { endpointFaultOf, isLearnersRefusal } from './endpoint-faults.ts';
 import { EtcdStream } from './etcd-stream.ts';
 import { decodeAnswer, encodeRequest } from './messages.ts';
-import { Patience } from './silence.ts';
+import { TimeoutBackoff } from './silence.ts';
 import { callUnary } from './unary-call.ts';
 
 export type EtcdUser =
@@ -64,7 +64,7 @@ const searchTimeoutMs = 1_000;
 /** Shorter than the interval at which a gateway reads the status. */
 const searchPauseMs = 500;
 
-interface Connected {
+interface EndpointConnection {
   readonly endpoint: string;
   readonly connection: ClientConnection;
   readonly headers: CallHeaders;
@@ -85,14 +85,14 @@ export class EtcdClient {
   readonly #urls: readonly string[];
   readonly #options: EtcdClientOptions;
   readonly #clock: Clock;
-  readonly #patience: Patience;
+  readonly #backoff: TimeoutBackoff;
   /**
    * The connections to the current endpoint. Unary calls use the first. There are others only if the server limits the
    * concurrent streams of a connection.
    */
-  #connections: Connected[] = [];
+  #connections: EndpointConnection[] = [];
   readonly #reads = { bytes: 0 };
-  #at = 0;
+  #endpointIndex = 0;
   #isClosed = false;
   #token: string | undefined;
 
@@ -101,7 +101,7 @@ export class EtcdClient {
     this.#options = options;
     this.#clock = options.clock ?? new SystemClock();
     this.#urls = options.endpoints.map((one) => urlOf(one, options.tls !== undefined));
-    this.#patience = new Patience(this.#urls.length);
+    this.#backoff = new TimeoutBackoff(this.#urls.length);
     this.endpoints = this.#urls.map((url) => url.replace(/^http:\/\//, ''));
     if (options.user !== undefined && 'token' in options.user) this.#token = options.user.token;
   }
@@ -111,7 +111,7 @@ export class EtcdClient {
   }
 
   get endpoint(): string {
-    return this.endpoints[this.#at % this.#urls.length] ?? '';
+    return this.endpoints[this.#endpointIndex % this.#urls.length] ?? '';
   }
 
   /**
@@ -152,7 +152,7 @@ export class EtcdClient {
     const used = token ?? (this.#options.user && (await this.#login()));
     const begunAt = this.#clock.monotonicMs();
     for (let endpointsLeft = this.#urls.length; ; ) {
-      const connected = this.#connected();
+      const connected = this.#getConnection();
       try {
         if (connected.checking !== undefined) await connected.checking;
         const held = this.#options.checkToken?.(used);
@@ -172,7 +172,7 @@ export class EtcdClient {
   }
 
   #run(
-    { connection, headers }: Connected,
+    { connection, headers }: EndpointConnection,
     method: DescMethod,
     message: Uint8Array,
     { token, timeoutMs = this.#options.callTimeoutMs }: CallOptions,
@@ -190,17 +190,17 @@ export class EtcdClient {
    * @throws GrpcError, see {@link call}.
    */
   async status(timeoutMs = this.callTimeoutMs): Promise<StatusResponse> {
-    const connected = this.#connected();
+    const connected = this.#getConnection();
     const status = await this.#checkedStatus(connected, timeoutMs);
     const reason = unhealthyReasonIn(status);
     if (reason === undefined) return status;
     const leaving = this.#leaveUnhealthy(connected);
     // Don't report the problem of a member that is about to be left, but don't delay callers during an election.
     if (reason === 'no_leader' || !(await leaving)) return status;
-    return this.#checkedStatus(this.#connected(), timeoutMs);
+    return this.#checkedStatus(this.#getConnection(), timeoutMs);
   }
 
-  async #checkedStatus(connected: Connected, timeoutMs: number): Promise<StatusResponse> {
+  async #checkedStatus(connected: EndpointConnection, timeoutMs: number): Promise<StatusResponse> {
     try {
       if (connected.checking !== undefined) await connected.checking;
       const status = await this.#statusOf(connected, timeoutMs);
@@ -212,7 +212,7 @@ export class EtcdClient {
     }
   }
 
-  async #statusOf(connected: Connected, timeoutMs: number): Promise<StatusResponse> {
+  async #statusOf(connected: EndpointConnection, timeoutMs: number): Promise<StatusResponse> {
     const { status } = Maintenance.method;
     const { connection, headers } = connected;
     try {
@@ -235,7 +235,7 @@ export class EtcdClient {
     const token = metadata.token ?? this.#token ?? (await this.#login());
     const all = token === undefined ? metadata : { ...metadata, token };
     for (let endpointsLeft = this.#urls.length; ; ) {
-      const connected = this.#connectedForStream();
+      const connected = this.#getStreamConnection();
       const { connection, headers } = connected;
       try {
         if (connected.checking !== undefined) await connected.checking;
@@ -278,7 +278,7 @@ export class EtcdClient {
    * Uses the next endpoint if the error is a fault of this one. Returns whether the call can be sent there, because it has
    * not run.
    */
-  #leaveFaulty(connected: Connected, error: unknown): boolean {
+  #leaveFaulty(connected: EndpointConnection, error: unknown): boolean {
     const fault = endpointFaultOf(error);
     if (fault === undefined) return false;
     this.reasons.set(connected.endpoint, (error as GrpcError).message);
@@ -290,7 +290,7 @@ export class EtcdClient {
   }
 
   /** Resolves with false if the client stays, which keeps serializable reads working when no member is healthy. */
-  async #leaveUnhealthy(connected: Connected): Promise<boolean> {
+  async #leaveUnhealthy(connected: EndpointConnection): Promise<boolean> {
     if (this.#options.checkMember === undefined) return false;
     if (!this.#connections.includes(connected)) return true;
     const atMs = this.#clock.monotonicMs();
@@ -300,7 +300,7 @@ export class EtcdClient {
   }
 
   /** Also probes the current endpoint, which may be a proxy for several members. */
-  async #moveToHealthy(connected: Connected): Promise<boolean> {
+  async #moveToHealthy(connected: EndpointConnection): Promise<boolean> {
     const { header } = await this.#statusOf(connected, searchTimeoutMs);
     const at = await Promise.any(
       this.#urls.map((url, at) => this.#requireHealthy(url, header?.clusterId).then(() => at)),
@@ -312,7 +312,7 @@ export class EtcdClient {
     // Otherwise, calls in flight would wait for the member's timeout.
     const answersCalls = reason === 'corrupt' || reason === 'disk_full';
     this.#disconnect(connected, answersCalls);
-    this.#at = at;
+    this.#endpointIndex = at;
     return true;
   }
 
@@ -328,7 +328,7 @@ export class EtcdClient {
     }
   }
 
-  #connected(): Connected {
+  #getConnection(): EndpointConnection {
     const [first] = this.#connections;
     if (first?.connection.isOpen) return first;
     for (const { connection } of this.#connections) if (!connection.isOpen) connection.end();
@@ -341,8 +341,8 @@ export class EtcdClient {
    * per connection, a client may open another connection (RFC 9113, 5.1.2).
    * @throws GrpcError, see {@link checkCapacity}.
    */
-  #connectedForStream(): Connected {
-    this.#connected();
+  #getStreamConnection(): EndpointConnection {
+    this.#getConnection();
     this.checkRoom();
     return this.#connections.find(({ connection }) => connection.hasRoom) ?? this.#connect();
   }
@@ -357,24 +357,24 @@ export class EtcdClient {
     throw new GrpcError(grpcCodes.resourceExhausted, sentence);
   }
 
-  #connect(): Connected {
+  #connect(): EndpointConnection {
     if (this.#isClosed) throw new NotSentError(grpcCodes.unavailable, 'the client is closed');
-    const url = this.#urls[this.#at % this.#urls.length] ?? '';
+    const url = this.#urls[this.#endpointIndex % this.#urls.length] ?? '';
     const { tls = {}, dial: open = dial } = this.#options;
     const headers = new CallHeaders(url);
     const connection = new ClientConnection(open(url, tls), {
       clock: this.#clock,
       question: headers.encode(Health.method.check, {}),
-      patience: this.#patience,
+      patience: this.#backoff,
     });
-    const connected: Connected = { endpoint: this.endpoint, connection, headers };
+    const connected: EndpointConnection = { endpoint: this.endpoint, connection, headers };
     this.#connections.push(connected);
     const { checkMember } = this.#options;
     if (checkMember !== undefined) this.#check(connected, checkMember);
     return connected;
   }
 
-  #check(connected: Connected, checkMember: NonNullable<EtcdClientOptions['checkMember']>): void {
+  #check(connected: EndpointConnection, checkMember: NonNullable<EtcdClientOptions['checkMember']>): void {
     const checked = this.#statusOf(connected, this.callTimeoutMs)
       .then((status) => {
         if (status.isLearner) {
@@ -397,13 +397,13 @@ export class EtcdClient {
   }
 
   /** Closes the connection and switches to the next endpoint, unless another call has already done so. */
-  #disconnect(connected: Connected, isGraceful = false): void {
+  #disconnect(connected: EndpointConnection, isGraceful = false): void {
     if (isGraceful) connected.connection.end();
     else connected.connection.close();
     if (!this.#connections.includes(connected)) return;
     for (const other of this.#connections) other.connection.end();
     this.#connections = [];
-    this.#at++;
+    this.#endpointIndex++;
   }
 
   close(): void {
@@ -466,7 +466,7 @@ class CallHeaders {
 }
 
 /** A placeholder for a leader whose id is unknown. */
-const someLeader = '1';
+const unknownLeaderId = '1';
 
 /**
  * Returns true if the server answered but requires a user. The name in a client certificate may not
@@ -495,12 +495,12 @@ async function statusFromWatch(
     stream.send({ requestUnion: { case: 'createRequest', value } });
     for await (const { header } of stream.answers()) {
       if (header === undefined) break;
-      return create(StatusResponseSchema, { header, leader: someLeader });
+      return create(StatusResponseSchema, { header, leader: unknownLeaderId });
     }
     throw new GrpcError(grpcCodes.unavailable, 'the member did not report its status');
   } catch (error) {
     if (!isLearnersRefusal(error)) throw error;
-    return create(StatusResponseSchema, { leader: someLeader, isLearner: true });
+    return create(StatusResponseSchema, { leader: unknownLeaderId, isLearner: true });
   } finally {
     stopTimer();
     stream.cancel();

@@ -10,7 +10,7 @@ const slots = 1024;
 export class OpenStreams {
   readonly #recent: (ClientStream | undefined)[] = new Array(slots).fill(undefined);
   /** Streams whose array index was taken over by a later stream. */
-  readonly #lasting = new Map<number, ClientStream>();
+  readonly #displaced = new Map<number, ClientStream>();
   #size = 0;
 
   get size(): number {
@@ -19,13 +19,13 @@ export class OpenStreams {
 
   get(id: number): ClientStream | undefined {
     const stream = this.#recent[indexOf(id)];
-    return stream?.id === id ? stream : this.#lasting.get(id);
+    return stream?.id === id ? stream : this.#displaced.get(id);
   }
 
   add(id: number, stream: ClientStream): void {
     const at = indexOf(id);
     const earlier = this.#recent[at];
-    if (earlier !== undefined) this.#lasting.set(earlier.id, earlier);
+    if (earlier !== undefined) this.#displaced.set(earlier.id, earlier);
     this.#recent[at] = stream;
     this.#size++;
   }
@@ -33,14 +33,14 @@ export class OpenStreams {
   delete({ id }: ClientStream): void {
     const at = indexOf(id);
     if (this.#recent[at]?.id === id) this.#recent[at] = undefined;
-    else if (!this.#lasting.delete(id)) return;
+    else if (!this.#displaced.delete(id)) return;
     this.#size--;
   }
 
   /** Returns the streams in the order of their numbers. */
   all(): ClientStream[] {
     const recent = this.#recent.filter((stream) => stream !== undefined);
-    return [...this.#lasting.values(), ...recent].sort((a, b) => a.id - b.id);
+    return [...this.#displaced.values(), ...recent].sort((a, b) => a.id - b.id);
   }
 }
 

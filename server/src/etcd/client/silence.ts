@@ -16,23 +16,23 @@ const goodChecks = 10;
  * the network or all servers are slow, so the timeout doubles each time all endpoints have timed
  * out.
  */
-export class Patience {
+export class TimeoutBackoff {
   readonly #endpoints: number;
   /** Connections that timed out since the last good one. */
-  #silences = 0;
+  #timeouts = 0;
 
   constructor(endpoints: number) {
     this.#endpoints = endpoints;
   }
 
   get checks(): number {
-    const rounds = Math.floor(this.#silences / this.#endpoints);
+    const rounds = Math.floor(this.#timeouts / this.#endpoints);
     return Math.min(checksMin * 2 ** rounds, checksMax);
   }
 
   /** Records that a connection timed out. */
   exhausted(wasGood: boolean): void {
-    this.#silences = wasGood ? 1 : this.#silences + 1;
+    this.#timeouts = wasGood ? 1 : this.#timeouts + 1;
   }
 }
 
@@ -46,21 +46,21 @@ export interface CheckedConnection {
 }
 
 /** Detects hung servers and crashed hosts, neither of which close their connections. */
-export class SilenceCheck {
+export class LivenessCheck {
   readonly #connection: CheckedConnection;
-  readonly #patience: Patience;
+  readonly #backoff: TimeoutBackoff;
   readonly #checksMax: number;
   readonly #clock: Clock;
   readonly #stopTimer: Cancel;
   #isHeard = false;
-  #isAsked = false;
+  #isProbed = false;
   /** Checks since the probe was sent. */
   #unanswered = 0;
   #heardChecks = 0;
 
-  constructor(connection: CheckedConnection, clock: Clock, patience: Patience) {
+  constructor(connection: CheckedConnection, clock: Clock, patience: TimeoutBackoff) {
     this.#connection = connection;
-    this.#patience = patience;
+    this.#backoff = patience;
     this.#checksMax = patience.checks;
     this.#clock = clock;
     this.#stopTimer = clock.every(checkEveryMs, () => this.#check());
@@ -79,10 +79,10 @@ export class SilenceCheck {
     if (this.#isHeard) this.#heardChecks++;
     if (this.#isHeard || !this.#connection.isUsed()) {
       this.#isHeard = false;
-      this.#isAsked = false;
+      this.#isProbed = false;
       this.#unanswered = 0;
-    } else if (!this.#isAsked) {
-      this.#isAsked = this.#connection.ask();
+    } else if (!this.#isProbed) {
+      this.#isProbed = this.#connection.ask();
     } else if (++this.#unanswered === this.#checksMax) {
       // After a pause of this process, timers run before the answers that have arrived meanwhile are read.
       this.#clock.defer(() => this.#decide());
@@ -91,7 +91,7 @@ export class SilenceCheck {
 
   #decide(): void {
     if (this.#isHeard) return;
-    this.#patience.exhausted(this.#heardChecks >= goodChecks);
+    this.#backoff.exhausted(this.#heardChecks >= goodChecks);
     this.#connection.giveUp();
   }
 }

@@ -34,13 +34,13 @@ function byRevision(left: KeyValue, right: KeyValue): number {
 function* merge(left: SortedVersions, right: SortedVersions): Steps<SortedVersions> {
   const lists: KeyValue[][] = [];
   let list: KeyValue[] = [];
-  const [ofLeft, ofRight] = [new Cursor(left), new Cursor(right)];
+  const [ofLeft, ofPermission] = [new Cursor(left), new Cursor(right)];
   for (;;) {
-    const [l, r] = [ofLeft.present, ofRight.present];
+    const [l, r] = [ofLeft.present, ofPermission.present];
     const takesLeft = r === undefined || (l !== undefined && l.modRevision <= r.modRevision);
     const next = takesLeft ? l : r;
     if (next === undefined) break;
-    (takesLeft ? ofLeft : ofRight).advance();
+    (takesLeft ? ofLeft : ofPermission).advance();
     if (list.push(next) < listLength) continue;
     lists.push(list);
     list = [];

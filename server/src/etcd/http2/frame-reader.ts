@@ -1,18 +1,18 @@
 import { errorCodes, frameBytesMax, frameHeadBytes, Http2Error } from './frames.ts';
 
 /** @param payload a view of the received chunk. */
-export type TakeFrame = (type: number, flags: number, stream: number, payload: Buffer) => void;
+export type FrameHandler = (type: number, flags: number, stream: number, payload: Buffer) => void;
 
 /** Splits the bytes of a connection into frames (RFC 9113, 4.1). */
 export class FrameReader {
-  readonly #take: TakeFrame;
+  readonly #onFrame: FrameHandler;
   readonly #isPaused: () => boolean;
   /** A copy of the partial frame: a view would keep the whole received chunk in memory. */
-  #begun: Buffer | undefined;
+  #partial: Buffer | undefined;
 
   /** @param isPaused called before each frame; {@link push} returns early if the result is true. */
-  constructor(take: TakeFrame, isPaused: () => boolean = () => false) {
-    this.#take = take;
+  constructor(take: FrameHandler, isPaused: () => boolean = () => false) {
+    this.#onFrame = take;
     this.#isPaused = isPaused;
   }
 
@@ -21,11 +21,11 @@ export class FrameReader {
    * @throws Http2Error `frameSize` if a frame is too large, and any error of `take`.
    */
   push(chunk: Buffer): Buffer | undefined {
-    const bytes = this.#begun === undefined ? chunk : Buffer.concat([this.#begun, chunk]);
+    const bytes = this.#partial === undefined ? chunk : Buffer.concat([this.#partial, chunk]);
     let at = 0;
     while (at + frameHeadBytes <= bytes.length) {
       if (this.#isPaused()) {
-        this.#begun = undefined;
+        this.#partial = undefined;
         return bytes.subarray(at);
       }
       const length = bytes.readUIntBE(at, 3);
@@ -36,7 +36,7 @@ export class FrameReader {
       const begin = at + frameHeadBytes;
       if (begin + length > bytes.length) break;
       const stream = bytes.readUInt32BE(at + 5) & 0x7fffffff;
-      this.#take(
+      this.#onFrame(
         bytes[at + 3] ?? 0,
         bytes[at + 4] ?? 0,
         stream,
@@ -44,7 +44,7 @@ export class FrameReader {
       );
       at = begin + length;
     }
-    this.#begun = at < bytes.length ? Buffer.from(bytes.subarray(at)) : undefined;
+    this.#partial = at < bytes.length ? Buffer.from(bytes.subarray(at)) : undefined;
     return undefined;
   }
 }

@@ -17,13 +17,13 @@ export interface HeaderBlock {
 /** Assembles header blocks from HEADERS and CONTINUATION frames (RFC 9113, 4.3). */
 export class HeaderBlocks {
   readonly #decoder = new HeaderDecoder(headerBytesMax);
-  #begun:
+  #partial:
     | { readonly stream: number; readonly isLast: boolean; readonly parts: Buffer[]; bytes: number }
     | undefined;
 
   /** Whether a block is incomplete: only a CONTINUATION frame may follow. */
   get isOpen(): boolean {
-    return this.#begun !== undefined;
+    return this.#partial !== undefined;
   }
 
   /** Reads a HEADERS frame. Returns the block if complete. @throws Http2Error if the frame is malformed. */
@@ -38,13 +38,13 @@ export class HeaderBlocks {
     if (flags & frameFlags.endHeaders) {
       return { stream, isLast, list: this.#decoder.decode(part) };
     }
-    this.#begun = { stream, isLast, parts: [Buffer.from(part)], bytes: part.length };
+    this.#partial = { stream, isLast, parts: [Buffer.from(part)], bytes: part.length };
     return undefined;
   }
 
   /** Reads a CONTINUATION frame; otherwise like {@link begin}. */
   continue(flags: number, stream: number, payload: Buffer): HeaderBlock | undefined {
-    const begun = this.#begun;
+    const begun = this.#partial;
     if (begun?.stream !== stream) {
       throw new Http2Error(errorCodes.protocol, 'a CONTINUATION frame must follow a HEADERS frame');
     }
@@ -55,7 +55,7 @@ export class HeaderBlocks {
       throw new Http2Error(errorCodes.enhanceYourCalm, 'the header block is too long');
     }
     if ((flags & frameFlags.endHeaders) === 0) return undefined;
-    this.#begun = undefined;
+    this.#partial = undefined;
     const list = this.#decoder.decode(Buffer.concat(begun.parts));
     return { stream, isLast: begun.isLast, list };
   }

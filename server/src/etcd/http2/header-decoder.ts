@@ -10,7 +10,7 @@ const tableBytesMax = 4_096;
 /** Limit on integers, far above every valid index or length. */
 const numberMax = 2 ** 28;
 
-const nothing = Buffer.alloc(0);
+const emptyBuffer = Buffer.alloc(0);
 
 const staticFields: readonly HeaderField[] = staticTable.map(([name, value]) => ({ name, value }));
 
@@ -29,7 +29,7 @@ export class HeaderDecoder {
   #tableBytes = 0;
   #tableBytesMax = tableBytesMax;
   #generation = 0;
-  #bytes: Buffer = nothing;
+  #bytes: Buffer = emptyBuffer;
   #at = 0;
   /**
    * The last two different blocks and their results: clients usually repeat the same headers, encoded to the same bytes,
@@ -60,7 +60,7 @@ export class HeaderDecoder {
       listBytes += sizeOf(field);
       if (listBytes <= this.#listBytesMax) fields.push(field);
     }
-    this.#bytes = nothing;
+    this.#bytes = emptyBuffer;
     if (listBytes > this.#listBytesMax) return undefined;
     const list = new HeaderList(fields);
     // Copied, because a view would keep the whole received chunk in memory.

@@ -9,7 +9,7 @@ export type ResponseHeaders = Readonly<Record<string, string>>;
 
 const validName = /^[a-z0-9!#$%&'*+.^_`|~-]+$/;
 /** Characters that are invalid in values (RFC 9113, 8.2.1). */
-const forbidden = /[\0\r\n]/;
+const forbiddenChars = /[\0\r\n]/;
 const pseudoHeaders = new Set([':method', ':scheme', ':authority', ':path']);
 const responsePseudoHeaders = new Set([':status']);
 /** Connection-specific headers of HTTP/1.1, which HTTP/2 forbids (RFC 9113, 8.2.2). */
@@ -21,7 +21,7 @@ const connectionHeaders = new Set([
   'upgrade',
 ]);
 /** Headers whose repetitions are ignored, as in Node's HTTP/1.1 parser; other repeated headers are joined. */
-const single = new Set([
+const singleValued = new Set([
   'authorization',
   'content-length',
   'content-type',
@@ -82,9 +82,9 @@ function headersOf(
       if (!validName.test(name) || connectionHeaders.has(name)) return undefined;
       if (name === 'te' && value !== 'trailers') return undefined;
     }
-    if (forbidden.test(value)) return undefined;
+    if (forbiddenChars.test(value)) return undefined;
     if (before === undefined) headers[name] = value;
-    else if (!single.has(name)) headers[name] = before + (name === 'cookie' ? '; ' : ', ') + value;
+    else if (!singleValued.has(name)) headers[name] = before + (name === 'cookie' ? '; ' : ', ') + value;
   }
   return headers;
 }

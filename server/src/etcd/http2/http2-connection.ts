@@ -46,7 +46,7 @@ const settingsMax = 100;
 /** Limit on unacknowledged pings of the member. */
 const pingsMax = 100;
 
-const nothing = Buffer.alloc(0);
+const emptyBuffer = Buffer.alloc(0);
 const tooManyHeaders = encodeHeaders({ ':status': 431 });
 
 /** The server side of an HTTP/2 connection (RFC 9113). */
@@ -71,7 +71,7 @@ export class Http2Connection {
   #isOver = false;
   #isClosed = false;
   /** Sweeps since the last frame was queued; the client should close the connection now. */
-  #leavingSweeps: number | undefined;
+  #closingSweeps: number | undefined;
 
   constructor(socket: Duplex, options: Http2ConnectionOptions) {
     this.#socket = socket;
@@ -112,8 +112,8 @@ export class Http2Connection {
    */
   sweep(now: number, stallMs: number): void {
     if (this.#settingsCount > 0) this.#settingsCount--;
-    if (this.#leavingSweeps !== undefined) this.#leavingSweeps++;
-    if ((this.#leavingSweeps ?? 0) > 1 || this.#sender.stalledMs(now) >= stallMs) this.cut();
+    if (this.#closingSweeps !== undefined) this.#closingSweeps++;
+    if ((this.#closingSweeps ?? 0) > 1 || this.#sender.stalledMs(now) >= stallMs) this.cut();
   }
 
   ping(answered: () => void): void {
@@ -161,7 +161,7 @@ export class Http2Connection {
   /** Ends the socket after the last frame. {@link sweep} destroys the socket if the client does not close it. */
   #endSocket(): void {
     this.#isOver = true;
-    this.#leavingSweeps = 0;
+    this.#closingSweeps = 0;
     this.#sender.whenTaken(() => this.#socket.end());
   }
 
@@ -229,7 +229,7 @@ export class Http2Connection {
         // The client opens no more streams, and closes the connection itself.
         return;
       case frameTypes.windowUpdate:
-        return this.#widen(id, payload);
+        return this.#windowUpdate(id, payload);
       case frameTypes.priority:
         if (id === 0) throw protocolError('PRIORITY must not be sent on stream 0');
         return checkSize(payload, 5);
@@ -283,7 +283,7 @@ export class Http2Connection {
     const stream = this.#openStream(id);
     if (stream === undefined) return;
     if (stream.hasEnded) stream.reset(errorCodes.streamClosed);
-    else if (isLast && list?.areTrailers) this.#receive(stream, nothing, 0, true);
+    else if (isLast && list?.areTrailers) this.#receive(stream, emptyBuffer, 0, true);
     else stream.reset(errorCodes.protocol);
   }
 
@@ -349,7 +349,7 @@ export class Http2Connection {
     this.#options.pinged();
   }
 
-  #widen(id: number, payload: Buffer): void {
+  #windowUpdate(id: number, payload: Buffer): void {
     checkSize(payload, 4);
     const bytes = payload.readUInt32BE(0) & windowMax;
     const stream = id === 0 ? undefined : this.#openStream(id);

@@ -40,13 +40,13 @@ export class Http2Stream {
   #granted = 0;
   readonly #receiveWindow = new ReceiveWindow();
   /** Received bytes for which {@link consumed} was not called. */
-  #held = 0;
+  #heldBytes = 0;
   #received = 0;
   readonly #contentLength: string | undefined;
   /** Data that waits for the send window. */
   #unsent: Piece[] = [];
   /** Whether {@link writePieces} has more pieces to queue. */
-  #isCut = false;
+  #hasMorePieces = false;
   #isEnding = false;
   #trailers: Buffer | undefined;
 
@@ -67,9 +67,9 @@ export class Http2Stream {
   /** Enlarges the receive window after `bytes` of the body are processed. */
   consumed(bytes: number): void {
     // Closing the stream has already released all held bytes.
-    const held = Math.min(bytes, this.#held);
+    const held = Math.min(bytes, this.#heldBytes);
     if (held === 0) return;
-    this.#held -= held;
+    this.#heldBytes -= held;
     this.#host.consumed(held);
     const more = this.hasEnded || this.isOver ? 0 : this.#receiveWindow.giveBack(held);
     if (more > 0) this.#host.sender.add(numbersFrame(frameTypes.windowUpdate, this.id, more));
@@ -99,7 +99,7 @@ export class Http2Stream {
    */
   writePieces(bytes: Buffer, size: number, taken: (bytes: number) => void): void {
     const piece = bytes.subarray(0, size);
-    this.#isCut = piece.length < bytes.length;
+    this.#hasMorePieces = piece.length < bytes.length;
     this.write(piece, () => {
       const count = this.isOver ? bytes.length : piece.length;
       taken(count);
@@ -130,22 +130,22 @@ export class Http2Stream {
     const { sender } = this.#host;
     while (this.#unsent.length > 0) {
       const [{ bytes, taken }] = this.#unsent as [Piece];
-      const ownRoom = sender.streamWindow + this.#granted;
-      const room = Math.min(ownRoom, sender.window);
-      if (room <= 0 && bytes.length > 0) {
-        sender.wait(this, ownRoom > 0);
+      const ownWindow = sender.streamWindow + this.#granted;
+      const available = Math.min(ownWindow, sender.window);
+      if (available <= 0 && bytes.length > 0) {
+        sender.wait(this, ownWindow > 0);
         return;
       }
-      const part = bytes.subarray(0, room);
+      const part = bytes.subarray(0, available);
       this.#granted -= part.length;
       sender.data(this.id, part, false);
-      if (part.length < bytes.length) this.#unsent[0] = { bytes: bytes.subarray(room), taken };
+      if (part.length < bytes.length) this.#unsent[0] = { bytes: bytes.subarray(available), taken };
       else {
         this.#unsent.shift();
         sender.whenTaken(taken);
       }
     }
-    if (this.#isEnding && !this.#isCut) this.#finish();
+    if (this.#isEnding && !this.#hasMorePieces) this.#finish();
   }
 
   /** Called by the connection for a WINDOW_UPDATE. Returns false if the window becomes too large. */
@@ -162,7 +162,7 @@ export class Http2Stream {
    * @returns an HTTP/2 error code; `noError` if the frame is valid.
    */
   receive(bytes: Buffer, size: number, isLast: boolean): number {
-    this.#held += size;
+    this.#heldBytes += size;
     if (this.hasEnded) return errorCodes.streamClosed;
     if (!this.#receiveWindow.take(size)) return errorCodes.flowControl;
     this.#received += bytes.length;
@@ -209,7 +209,7 @@ export class Http2Stream {
   #over(): void {
     this.isOver = true;
     this.#host.sender.forget(this);
-    if (this.#held > 0) this.consumed(this.#held);
+    if (this.#heldBytes > 0) this.consumed(this.#heldBytes);
     this.#host.over(this);
   }
 }

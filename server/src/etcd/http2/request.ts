@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';
-import { GrowingBytes } from '../../io/growing-bytes.ts';
+import { GrowableBuffer } from '../../io/growing-bytes.ts';
 import { errorCodes } from './frames.ts';
 import type { RequestHeaders } from './header-list.ts';
 import type { Http2Stream } from './http2-stream.ts';
@@ -15,7 +15,7 @@ export class Http2Request extends Readable {
   readonly socket: Socket;
   readonly #stream: Http2Stream;
   readonly #stall: StallTimer;
-  readonly #unread = new GrowingBytes();
+  readonly #unread = new GrowableBuffer();
   /** Whether the last {@link _read} found no data. */
   #isWanted = false;
   #hasEnded = false;

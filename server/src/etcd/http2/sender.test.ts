@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { PassThrough } from 'node:stream';
 import { test } from 'node:test';
 import { turn } from '../../../../test/support/turn.ts';
-import { Sender, type Waiting } from './sender.ts';
+import { Sender, type WaitingStream } from './sender.ts';
 
 /** With each push, uses up the connection's window and waits again. */
-class GreedyStream implements Waiting {
+class GreedyStream implements WaitingStream {
   pushes = 0;
   readonly #sender: Sender;
   readonly #hasOwn: boolean;

@@ -17,9 +17,9 @@ const writeBytesMax = 256 * 1024;
 /** A size update of the dynamic table to 0 (RFC 7541, 6.3). */
 const emptyTable = Buffer.from([0x20]);
 
-type Taken = () => void;
+type WriteCallback = () => void;
 
-export interface Waiting {
+export interface WaitingStream {
   push(): void;
 }
 
@@ -32,13 +32,13 @@ export class Sender {
   #window = initialWindow;
   #streamWindow = initialWindow;
   /** Streams that wait for the connection's window, and streams that wait for their own. */
-  readonly #waiting = new Set<Waiting>();
-  readonly #narrow = new Set<Waiting>();
+  readonly #waiting = new Set<WaitingStream>();
+  readonly #streamBlocked = new Set<WaitingStream>();
   /** Frames, and callbacks that run when the frames before them are written. */
-  #queue: (Buffer | Taken)[] = [];
+  #queue: (Buffer | WriteCallback)[] = [];
   /** Bytes of the queue and of the write in progress. */
   #unsentBytes = 0;
-  #write: { readonly bytes: number; readonly taken: Taken[]; readonly since: number } | undefined;
+  #write: { readonly bytes: number; readonly taken: WriteCallback[]; readonly since: number } | undefined;
   #isClosed = false;
   #isDue = false;
   #isWidened = false;
@@ -63,7 +63,7 @@ export class Sender {
     this.#streamWindow = bytes;
     if (!isWider || this.#isWidened) return;
     this.#isWidened = true;
-    process.nextTick(() => this.#pushNarrow());
+    process.nextTick(() => this.#resumeBlocked());
   }
 
   /** Whether reading is paused because too many bytes are unsent. */
@@ -93,13 +93,13 @@ export class Sender {
    * Calls {@link WaitingStream.push} when the window grows.
    * @param hasOwn true if the stream's own window is open and only the connection's is exhausted.
    */
-  wait(stream: Waiting, hasOwn: boolean): void {
-    (hasOwn ? this.#waiting : this.#narrow).add(stream);
+  wait(stream: WaitingStream, hasOwn: boolean): void {
+    (hasOwn ? this.#waiting : this.#streamBlocked).add(stream);
   }
 
-  forget(stream: Waiting): void {
+  forget(stream: WaitingStream): void {
     this.#waiting.delete(stream);
-    this.#narrow.delete(stream);
+    this.#streamBlocked.delete(stream);
   }
 
   headers(stream: number, block: Buffer, isLast: boolean): void {
@@ -134,13 +134,13 @@ export class Sender {
     this.#unsentBytes += frame.length;
     this.#queue.push(frame);
     if (this.isFull) this.#socket.pause();
-    this.#due();
+    this.#scheduleFlush();
   }
 
   /** Calls `taken` once, when all frames queued so far are written to the socket or the connection is closed. */
-  whenTaken(taken: Taken): void {
+  whenTaken(taken: WriteCallback): void {
     this.#queue.push(taken);
-    this.#due();
+    this.#scheduleFlush();
   }
 
   close(): void {
@@ -155,14 +155,14 @@ export class Sender {
    * Runs at most once per event loop iteration. Otherwise a client that raises the setting byte by
    * byte would cause a frame for each byte.
    */
-  #pushNarrow(): void {
+  #resumeBlocked(): void {
     this.#isWidened = false;
-    const streams = [...this.#narrow];
-    this.#narrow.clear();
+    const streams = [...this.#streamBlocked];
+    this.#streamBlocked.clear();
     for (const stream of streams) stream.push();
   }
 
-  #due(): void {
+  #scheduleFlush(): void {
     if (this.#isDue || this.#write !== undefined) return;
     this.#isDue = true;
     process.nextTick(this.#flush);
@@ -172,7 +172,7 @@ export class Sender {
     this.#isDue = false;
     if (this.#isClosed || !this.#socket.writable) return;
     const frames: Buffer[] = [];
-    const taken: Taken[] = [];
+    const taken: WriteCallback[] = [];
     let bytes = 0;
     let count = 0;
     for (const item of this.#queue) {
@@ -196,7 +196,7 @@ export class Sender {
     this.#write = undefined;
     this.#unsentBytes -= bytes;
     if (this.#socket.isPaused() && !this.isFull) this.#socket.resume();
-    if (this.#queue.length > 0) this.#due();
+    if (this.#queue.length > 0) this.#scheduleFlush();
     for (const one of taken) one();
   }
 

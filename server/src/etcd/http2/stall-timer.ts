@@ -1,16 +1,16 @@
 export class StallTimer {
-  readonly #late: () => void;
+  readonly #onTimeout: () => void;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(ms: number, late: () => void) {
-    this.#late = late;
+  constructor(ms: number, onTimeout: () => void) {
+    this.#onTimeout = onTimeout;
     this.set(ms);
   }
 
   /** @param ms milliseconds from now; 0 disables the timer. */
   set(ms: number): void {
     this.stop();
-    if (ms > 0) this.#timer = setTimeout(this.#late, ms);
+    if (ms > 0) this.#timer = setTimeout(this.#onTimeout, ms);
   }
 
   restart(): void {

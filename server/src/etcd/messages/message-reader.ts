@@ -1,4 +1,4 @@
-import { GrowingBytes } from '../../io/growing-bytes.ts';
+import { GrowableBuffer } from '../../io/growing-bytes.ts';
 import { GrpcError, grpcCodes } from './status.ts';
 
 /** Size of a message's prefix: a flag byte and four bytes of length (gRPC over HTTP2, Length-Prefixed-Message). */
@@ -6,19 +6,19 @@ export const prefixBytes = 5;
 
 export class MessageReader {
   readonly #bytesMax: number;
-  readonly #begun = new GrowingBytes();
+  readonly #partial = new GrowableBuffer();
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
   }
 
   get held(): number {
-    return this.#begun.length;
+    return this.#partial.length;
   }
 
   /** The size of the incomplete message, once its prefix has arrived. */
   get expected(): number {
-    return this.held < prefixBytes ? 0 : this.#begun.all.readUInt32BE(1);
+    return this.held < prefixBytes ? 0 : this.#partial.all.readUInt32BE(1);
   }
 
   /**
@@ -26,9 +26,9 @@ export class MessageReader {
    * @throws GrpcError `unimplemented` if a message is compressed, `resourceExhausted` if a message is too large.
    */
   push(chunk: Buffer): Buffer[] {
-    const isBegun = this.#begun.length > 0;
-    if (isBegun) this.#begun.add(chunk);
-    const all = isBegun ? this.#begun.all : chunk;
+    const isBegun = this.#partial.length > 0;
+    if (isBegun) this.#partial.add(chunk);
+    const all = isBegun ? this.#partial.all : chunk;
     const messages: Buffer[] = [];
     let at = 0;
     for (;;) {
@@ -38,8 +38,8 @@ export class MessageReader {
       at = end;
     }
     if (isBegun && at === 0) return messages;
-    if (isBegun) this.#begun.take();
-    if (at < all.length) this.#begun.add(all.subarray(at));
+    if (isBegun) this.#partial.take();
+    if (at < all.length) this.#partial.add(all.subarray(at));
     return messages;
   }
 

@@ -23,7 +23,7 @@ export class ProtoWriter {
     return this.#length;
   }
 
-  #room(bytes: number): void {
+  #reserve(bytes: number): void {
     if (this.#length + bytes <= this.#buffer.length) return;
     const larger = Buffer.allocUnsafe(Math.max(this.#buffer.length * 2, this.#length + bytes));
     this.#buffer.copy(larger, 0, 0, this.#length);
@@ -48,7 +48,7 @@ export class ProtoWriter {
 
   /** Like {@link number}, but also writes zero: for the fields of a `oneof`. */
   operand(field: number, value: number): void {
-    this.#room(16);
+    this.#reserve(16);
     this.#varint(field * 8);
     this.#varint(value);
   }
@@ -68,7 +68,7 @@ export class ProtoWriter {
   /** A 64-bit integer, signed or not. */
   big(field: number, value: bigint): void {
     if (value === 0n) return;
-    this.#room(16);
+    this.#reserve(16);
     this.#varint(field * 8);
     let rest = BigInt.asUintN(64, value);
     while (rest > 0x7fn) {
@@ -89,7 +89,7 @@ export class ProtoWriter {
 
   /** Like {@link bytes}, but also writes an empty string. */
   bytesOperand(field: number, value: string): void {
-    this.#room(16 + value.length);
+    this.#reserve(16 + value.length);
     this.#varint(field * 8 + 2);
     this.#varint(value.length);
     this.#length += this.#buffer.write(value, this.#length, 'latin1');
@@ -100,7 +100,7 @@ export class ProtoWriter {
   }
 
   raw(fields: Buffer): void {
-    this.#room(fields.length);
+    this.#reserve(fields.length);
     this.#length += fields.copy(this.#buffer, this.#length);
   }
 
@@ -109,7 +109,7 @@ export class ProtoWriter {
    * @param lengthBytes the expected size of the message's length.
    */
   begin(field: number, lengthBytes = this.#lengthBytes): number {
-    this.#room(16);
+    this.#reserve(16);
     this.#varint(field * 8 + 2);
     const start = this.#length;
     this.#buffer[start] = lengthBytes;
@@ -123,7 +123,7 @@ export class ProtoWriter {
     const length = this.#length - start - reserved;
     const needed = varintBytes(length);
     if (needed !== reserved) {
-      this.#room(needed);
+      this.#reserve(needed);
       this.#buffer.copyWithin(start + needed, start + reserved, this.#length);
       this.#lengthBytes = needed;
     }

@@ -12,16 +12,16 @@ export function arrayOf(bytes: ByteString): Uint8Array {
   return Buffer.from(bytes, 'latin1');
 }
 
-const most = BigInt(Number.MAX_SAFE_INTEGER);
+const safeIntegerMax = BigInt(Number.MAX_SAFE_INTEGER);
 
 /** For revisions and limits: negative values are treated as 0, as in etcd. */
 export function countOf(value: bigint): number {
   if (value <= 0n) return 0;
-  return value > most ? Number.MAX_SAFE_INTEGER : Number(value);
+  return value > safeIntegerMax ? Number.MAX_SAFE_INTEGER : Number(value);
 }
 
 /** For revisions and watch ids, which may be negative. */
 export function numberOf(value: bigint): number {
-  if (value > most) return Number.MAX_SAFE_INTEGER;
-  return value < -most ? -Number.MAX_SAFE_INTEGER : Number(value);
+  if (value > safeIntegerMax) return Number.MAX_SAFE_INTEGER;
+  return value < -safeIntegerMax ? -Number.MAX_SAFE_INTEGER : Number(value);
 }

@@ -1,31 +1,31 @@
 import { Lease, type LeaseTimeToLiveResponse } from '../gen/rpc_pb.ts';
 import { GrpcError, grpcCodes } from '../messages/status.ts';
 import type { Operation } from './marker.ts';
-import { pauseOrThrow, type Side } from './side.ts';
+import { pauseOrThrow, type ClusterClient } from './side.ts';
 
 /** Operations per transaction; must be below the limit of 128. */
-const detachedAtOnce = 120;
+const detachBatchSize = 120;
 const renewEveryMs = 1_000;
 /**
  * TTLs are in whole seconds and slightly stale, so a smaller difference does not indicate a
  * renewal.
  */
-const renewedMs = 2_000;
+const renewalMarginMs = 2_000;
 /** Time limit for a lease in its last second, which the source may revoke late. */
 const lastSecondMs = 5_000;
-const askAgainMs = 200;
-const atOnce = 16;
+const pollMs = 200;
+const concurrency = 16;
 
 export interface LeaseHost {
-  readonly source: Side;
-  readonly target: Side;
+  readonly source: ClusterClient;
+  readonly target: ClusterClient;
   /** Writes to the target, together with the marker. */
   write(operations: readonly Operation[]): Promise<void>;
   /** Called with the target's revision after a lease was revoked. */
   revoked(revision: number): void;
 }
 
-interface Kept {
+interface TrackedLease {
   /** The granted TTL in seconds. */
   readonly ttl: number;
   /** When the lease would have expired at the source without a renewal, as of the first request. */
@@ -39,7 +39,7 @@ interface Kept {
  */
 export class Leases {
   readonly #host: LeaseHost;
-  readonly #kept = new Map<string, Kept>();
+  readonly #tracked = new Map<string, TrackedLease>();
   readonly #stop = new AbortController();
   #renewing: Promise<void> | undefined;
 
@@ -49,7 +49,7 @@ export class Leases {
 
   /** Grants the lease at the target if necessary. Returns false if the lease has expired at the source. */
   async ensure(id: string): Promise<boolean> {
-    if (this.#kept.has(id)) return true;
+    if (this.#tracked.has(id)) return true;
     const { source, target } = this.#host;
     const { TTL, grantedTTL } = await source.call(Lease.method.leaseTimeToLive, { ID: id });
     // A TTL of 0 means that less than a second remains.
@@ -58,10 +58,10 @@ export class Leases {
     if (!(await this.#grant(id, grantedTTL))) {
       const there = await target.call(Lease.method.leaseTimeToLive, { ID: id });
       // An earlier run was interrupted after it had shortened the lease for the handover.
-      if (there.grantedTTL < grantedTTL) await this.#grantAnew(id, grantedTTL);
+      if (there.grantedTTL < grantedTTL) await this.#regrant(id, grantedTTL);
     }
     const ttl = Number(grantedTTL);
-    this.#kept.set(id, { ttl, endsAt, renewAt: renewalOf(ttl) });
+    this.#tracked.set(id, { ttl, endsAt, renewAt: renewalOf(ttl) });
     this.#renewing ??= this.#renewDue().catch(() => {});
     return true;
   }
@@ -80,7 +80,7 @@ export class Leases {
 
   /** Stops tracking leases that expired at the target because they were not renewed in time. */
   async check(): Promise<void> {
-    const ids = [...this.#kept.keys()];
+    const ids = [...this.#tracked.keys()];
     if (ids.length > 0) await this.#host.target.untilAnswered(() => this.#renew(ids));
   }
 
@@ -89,7 +89,7 @@ export class Leases {
     for (;;) {
       await pauseOrThrow(renewEveryMs, this.#stop.signal);
       const now = performance.now();
-      const due = [...this.#kept].filter(([, { renewAt }]) => renewAt <= now);
+      const due = [...this.#tracked].filter(([, { renewAt }]) => renewAt <= now);
       if (due.length === 0) continue;
       // Retried after a second. A longer outage is reported by other calls.
       await this.#renew(due.map(([id]) => id)).catch((error: unknown) => {
@@ -109,9 +109,9 @@ export class Leases {
       for (const ID of ids) stream.send({ ID });
       stream.end();
       for await (const { ID, TTL } of stream.answers()) {
-        const kept = this.#kept.get(ID);
+        const kept = this.#tracked.get(ID);
         if (kept === undefined) continue;
-        if (TTL <= 0n) this.#kept.delete(ID);
+        if (TTL <= 0n) this.#tracked.delete(ID);
         else kept.renewAt = renewalOf(kept.ttl);
       }
     } finally {
@@ -124,11 +124,11 @@ export class Leases {
    * @param all also copies the leases without keys.
    */
   async follow(all: boolean): Promise<void> {
-    const living = await this.#listed(all);
+    const living = await this.#listSource(all);
     if (all) for (const id of living) await this.ensure(id);
-    const missing = [...this.#kept.keys()].filter((id) => !living.has(id));
-    for (let at = 0; at < missing.length; at += atOnce) {
-      const some = missing.slice(at, at + atOnce);
+    const missing = [...this.#tracked.keys()].filter((id) => !living.has(id));
+    for (let at = 0; at < missing.length; at += concurrency) {
+      const some = missing.slice(at, at + concurrency);
       const ended = await Promise.all(some.map((id) => this.#hasEnded(id)));
       for (const [index, id] of some.entries()) if (ended[index]) await this.#revoke(id);
     }
@@ -138,7 +138,7 @@ export class Leases {
    * Returns the leases of the source. etcd 3.4.42, 3.5.28, 3.6.9 and later refuse the list to a user who may not read all
    * keys with a lease. Then the result is empty, and each copied lease is requested, unless `all` leases are needed.
    */
-  async #listed(all: boolean): Promise<ReadonlySet<string>> {
+  async #listSource(all: boolean): Promise<ReadonlySet<string>> {
     try {
       const { leases } = await this.#host.source.call(Lease.method.leaseLeases, {});
       return new Set(leases.map(({ ID }) => ID));
@@ -157,7 +157,7 @@ export class Leases {
   }
 
   async #revoke(id: string): Promise<void> {
-    this.#kept.delete(id);
+    this.#tracked.delete(id);
     try {
       const { header } = await this.#host.target.call(Lease.method.leaseRevoke, { ID: id });
       this.#host.revoked(Number(header?.revision ?? 0n));
@@ -173,19 +173,19 @@ export class Leases {
    * @returns the number of leases.
    */
   async handOver(): Promise<number> {
-    const ids = [...this.#kept.keys()];
+    const ids = [...this.#tracked.keys()];
     const renewed: string[] = [];
     let ended = 0;
-    for (let at = 0; at < ids.length; at += atOnce) {
-      const some = ids.slice(at, at + atOnce);
-      const left = await Promise.all(some.map((id) => this.#leftOf(id)));
+    for (let at = 0; at < ids.length; at += concurrency) {
+      const some = ids.slice(at, at + concurrency);
+      const left = await Promise.all(some.map((id) => this.#remainingTtl(id)));
       for (const { ID: id, TTL, grantedTTL } of left) {
-        const endedAt = this.#kept.get(id)?.endsAt ?? 0;
+        const endedAt = this.#tracked.get(id)?.endsAt ?? 0;
         if (TTL < 0n) {
           ended++;
           await this.#revoke(id);
-        } else if (2n * TTL >= grantedTTL || endOf(TTL) > endedAt + renewedMs) renewed.push(id);
-        else await this.#grantAnew(id, TTL || 1n);
+        } else if (2n * TTL >= grantedTTL || endOf(TTL) > endedAt + renewalMarginMs) renewed.push(id);
+        else await this.#regrant(id, TTL || 1n);
       }
     }
     if (renewed.length > 0) await this.#host.target.untilAnswered(() => this.#renew(renewed));
@@ -196,12 +196,12 @@ export class Leases {
    * In its last second, a lease has a TTL of 0 but may still be renewed: repeats the request until the lease
    * is renewed or gone.
    */
-  async #leftOf(id: string): Promise<LeaseTimeToLiveResponse> {
+  async #remainingTtl(id: string): Promise<LeaseTimeToLiveResponse> {
     const until = performance.now() + lastSecondMs;
     for (;;) {
       const left = await this.#timeOf(id);
       if (left.TTL !== 0n || performance.now() >= until) return left;
-      await pauseOrThrow(askAgainMs, this.#host.source.signal);
+      await pauseOrThrow(pollMs, this.#host.source.signal);
     }
   }
 
@@ -213,7 +213,7 @@ export class Leases {
    * A TTL cannot be shortened, so the lease is revoked and granted again. Its keys are detached before and
    * attached after.
    */
-  async #grantAnew(id: string, ttl: bigint): Promise<void> {
+  async #regrant(id: string, ttl: bigint): Promise<void> {
     const { target } = this.#host;
     const { keys } = await target.call(Lease.method.leaseTimeToLive, { ID: id, keys: true });
     await this.#attach(keys, '0');
@@ -223,9 +223,9 @@ export class Leases {
   }
 
   async #attach(keys: readonly Uint8Array[], lease: string): Promise<void> {
-    for (let at = 0; at < keys.length; at += detachedAtOnce) {
+    for (let at = 0; at < keys.length; at += detachBatchSize) {
       await this.#host.write(
-        keys.slice(at, at + detachedAtOnce).map((key) => ({
+        keys.slice(at, at + detachBatchSize).map((key) => ({
           request: { case: 'requestPut', value: { key, lease, ignoreValue: true } },
         })),
       );

@@ -6,7 +6,7 @@ import type { RequestOpSchema } from '../gen/rpc_pb.ts';
 import { Compare_CompareResult, Compare_CompareTarget, KV } from '../gen/rpc_pb.ts';
 import { arrayOf } from '../messages/scalars.ts';
 import { MigrationError } from './events.ts';
-import type { Side } from './side.ts';
+import type { ClusterClient } from './side.ts';
 
 export type Operation = MessageInitShape<typeof RequestOpSchema>;
 
@@ -35,13 +35,13 @@ interface MarkerValue extends MarkerState {
  */
 export class Marker {
   readonly key: ByteString;
-  readonly #side: Side;
+  readonly #side: ClusterClient;
   readonly #run = randomBytes(6).toString('hex');
   #state: MarkerState = { from: '', raisedTo: 0 };
   #revision = 0;
   #requests = 0;
 
-  constructor(side: Side, prefix: ByteString) {
+  constructor(side: ClusterClient, prefix: ByteString) {
     this.#side = side;
     this.key = (markerPrefix + prefix) as ByteString;
   }
@@ -66,7 +66,7 @@ export class Marker {
   }
 
   /** Returns true if the other cluster contains the last write as well, because both are the same cluster. */
-  async isAt(side: Side): Promise<boolean> {
+  async isAt(side: ClusterClient): Promise<boolean> {
     const { kvs } = await side.call(KV.method.range, { key: arrayOf(this.key) });
     return kvs.some((kv) => stateOf(kv).request === `${this.#run}.${this.#requests}`);
   }

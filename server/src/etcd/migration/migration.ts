@@ -12,9 +12,9 @@ import {
 } from './events.ts';
 import { Leases } from './leases.ts';
 import { isMarker, Marker } from './marker.ts';
-import { OvertakenError, Pages, type Pair } from './pages.ts';
-import { firstLead, leadLeast, leadMost, raiseByWriting } from './revision-lead.ts';
-import { rangeOfPrefix, Side, SideError } from './side.ts';
+import { OvertakenError, RangeCursor, type Pair } from './pages.ts';
+import { firstLead, leadMin, leadMax, raiseByWriting } from './revision-lead.ts';
+import { rangeOfPrefix, ClusterClient, SideError } from './side.ts';
 import { TargetGuard } from './target-guard.ts';
 import { TargetWriter } from './target-writer.ts';
 import { bytesOfItem, type Change, WatchFeed } from './watch-feed.ts';
@@ -46,13 +46,13 @@ export interface MigrationOptions {
   readonly tell: (event: MigrationEvent) => void;
 }
 
-const tellEveryMs = 2_000;
+const reportEveryMs = 2_000;
 /** Interval of the checks for leases that expired at the source. */
 const dropEveryMs = 10_000;
 /** Number of final comparisons that may find new changes before the migration fails. */
 const finalAttempts = 5;
 
-type Followed =
+type FollowResult =
   | { readonly why: 'caught up'; readonly changes: number; readonly puts: number }
   | { readonly why: 'again' };
 
@@ -66,8 +66,8 @@ export class Migration {
   readonly #range: KeyRange;
   readonly #abort = new AbortController();
   readonly #clients: readonly [source: EtcdClient, target: EtcdClient];
-  readonly #source: Side;
-  readonly #target: Side;
+  readonly #source: ClusterClient;
+  readonly #target: ClusterClient;
   readonly #marker: Marker;
   readonly #locks = new Locks();
   readonly #leases: Leases;
@@ -85,8 +85,8 @@ export class Migration {
     setMaxListeners(0, this.#abort.signal);
     this.#clients = [new EtcdClient(options.source), new EtcdClient(options.target)];
     const sideOptions = { signal: this.#abort.signal, tell: options.tell };
-    const source = new Side('source', this.#clients[0], sideOptions);
-    const target = new Side('target', this.#clients[1], sideOptions);
+    const source = new ClusterClient('source', this.#clients[0], sideOptions);
+    const target = new ClusterClient('target', this.#clients[1], sideOptions);
     const marker = new Marker(target, options.prefix);
     const own = (revision: number): void => this.#guard?.own(revision, 'write');
     const revoked = (revision: number): void => this.#guard?.own(revision, 'revoke');
@@ -135,8 +135,8 @@ export class Migration {
     const [source, target] = [await this.#source.look(key), await this.#target.look(key)];
     if (this.#options.locks === 'refuse') await this.#refuseLocks(source.revision);
     const known = await this.#marker.read();
-    if (known === undefined) await this.#refuseUsed();
-    else await this.#refuseChanged(known.from === source.clusterId);
+    if (known === undefined) await this.#requireEmptyTarget();
+    else await this.#requireUnchangedTarget(known.from === source.clusterId);
     const raisedTo = known?.from === source.clusterId ? known.raisedTo : 0;
     this.#marker.set({ from: source.clusterId, raisedTo });
     await this.#writer.write([]);
@@ -151,7 +151,7 @@ export class Migration {
     if (known !== undefined) return;
     try {
       // Another client may have written between the first check and the start of the watch.
-      await this.#refuseUsed();
+      await this.#requireEmptyTarget();
     } catch (error) {
       await this.#marker.remove();
       throw error;
@@ -159,7 +159,7 @@ export class Migration {
   }
 
   async #refuseLocks(revision: number): Promise<void> {
-    const pages = new Pages(this.#source, this.#range, revision, true);
+    const pages = new RangeCursor(this.#source, this.#range, revision, true);
     await pages.next((pair) => {
       this.#locks.take(pair);
       return false;
@@ -177,9 +177,9 @@ export class Migration {
     );
   }
 
-  async #refuseUsed(): Promise<void> {
+  async #requireEmptyTarget(): Promise<void> {
     if (this.#options.overwrite) return;
-    const pages = new Pages(this.#target, this.#range, 0, true);
+    const pages = new RangeCursor(this.#target, this.#range, 0, true);
     const found = await pages.next(({ key }) => !isMarker(key));
     if (found === undefined) return;
     const key = textOf(found.key);
@@ -190,7 +190,7 @@ export class Migration {
   }
 
   /** A key that is newer than the last write of the interrupted migration was written by another client. */
-  async #refuseChanged(isSameSource: boolean): Promise<void> {
+  async #requireUnchangedTarget(isSameSource: boolean): Promise<void> {
     if (this.#options.overwrite) return;
     if (!isSameSource) {
       throw new MigrationError(
@@ -201,7 +201,7 @@ export class Migration {
     this.#watchTarget(await this.#target.revision(this.#range));
     // Compare the revisions of the keys: a watch might report a change only after the migration has
     // overwritten the key.
-    const pages = new Pages(this.#target, this.#range, 0, true);
+    const pages = new RangeCursor(this.#target, this.#range, 0, true);
     const found = await pages.next(({ key, revision }) => revision > last && !isMarker(key));
     if (found !== undefined) throw writtenByOthers(found);
   }
@@ -213,10 +213,10 @@ export class Migration {
   /** Raises the target's revision above the source's, and compacts the revisions below. */
   async #raise(sourceRevision: number): Promise<void> {
     const { from, raisedTo } = this.#marker.state;
-    if (this.#options.lowerRevision || sourceRevision + leadLeast < raisedTo) return;
+    if (this.#options.lowerRevision || sourceRevision + leadMin < raisedTo) return;
     const now = await this.#target.revision(this.#range);
     const revision = Math.max(now, sourceRevision + this.#lead);
-    this.#lead = Math.min(2 * this.#lead, leadMost);
+    this.#lead = Math.min(2 * this.#lead, leadMax);
     const reached = await this.#raiseTo({ now, revision, source: sourceRevision });
     this.#marker.set({ from, raisedTo: reached });
     await this.#writer.write([]);
@@ -286,7 +286,7 @@ export class Migration {
     if ((await this.#source.revision(this.#range)) === revision) return undefined;
     // Each page is read at its current revision, so that compaction does not interfere. A key that is
     // unchanged at that revision was unchanged before.
-    const pages = new Pages(this.#source, this.#range, 0, true);
+    const pages = new RangeCursor(this.#source, this.#range, 0, true);
     let missing = keys;
     const changed = await pages.next((pair) => {
       if (isMarker(pair.key)) return false;
@@ -335,7 +335,7 @@ export class Migration {
   }
 
   /** Copies the changes after `revision`, until {@link finish} was called and the target has all changes. */
-  async #follow(revision: number): Promise<Followed> {
+  async #follow(revision: number): Promise<FollowResult> {
     // The comparison has already copied earlier changes: applying them again would restore old values.
     const feed = new WatchFeed(this.#source, this.#range, revision);
     const before = { changes: this.#writer.changes, puts: this.#writer.puts };
@@ -364,7 +364,7 @@ export class Migration {
         await this.#followLeases();
         const changes = this.#writer.changes - before.changes;
         const now = performance.now();
-        if (reported < 0 || (reached > reported && now >= reportedAt + tellEveryMs)) {
+        if (reported < 0 || (reached > reported && now >= reportedAt + reportEveryMs)) {
           reportedAt = now;
           reported = reached;
           this.#options.tell({ type: 'caught up', revision: reported, changes });
@@ -433,8 +433,8 @@ function writtenByOthers({ key, revision }: Pick<Pair, 'key' | 'revision'>): Mig
 }
 
 interface ComparedSides {
-  readonly source: Side;
-  readonly target: Side;
+  readonly source: ClusterClient;
+  readonly target: ClusterClient;
   readonly range: KeyRange;
   readonly writer: TargetWriter;
   readonly leases: Leases;
@@ -449,12 +449,12 @@ interface ComparedSides {
  */
 async function compareSides(sides: ComparedSides, revision: number): Promise<Comparison> {
   const { range, writer, leases } = sides;
-  const source = new Pages(sides.source, range, revision);
-  const target = new Pages(sides.target, range, 0);
+  const source = new RangeCursor(sides.source, range, revision);
+  const target = new RangeCursor(sides.target, range, 0);
   const isCopied = (pair: Pair): boolean => !isMarker(pair.key) && !sides.isLeftOut(pair);
   const isCompared = (pair: Pair): boolean => !isMarker(pair.key);
   const found = { keys: 0, written: 0, deleted: 0 };
-  let tellAt = performance.now() + tellEveryMs;
+  let reportAt = performance.now() + reportEveryMs;
   for (;;) {
     if (!source.isReady || !target.isReady) await Promise.all([source.load(), target.load()]);
     const theirs = await source.next(isCopied);
@@ -475,8 +475,8 @@ async function compareSides(sides: ComparedSides, revision: number): Promise<Com
       await writer.remove(ours.key);
       target.step();
     } else break;
-    if (performance.now() < tellAt) continue;
-    tellAt = performance.now() + tellEveryMs;
+    if (performance.now() < reportAt) continue;
+    reportAt = performance.now() + reportEveryMs;
     sides.tell({ type: 'comparing', keys: found.keys, written: found.written });
   }
   await writer.flush();

@@ -3,7 +3,7 @@ import { EtcdClient, type EtcdClientOptions } from '../client/etcd-client.ts';
 import { KV } from '../gen/rpc_pb.ts';
 import { arrayOf } from '../messages/scalars.ts';
 import { markerPrefix } from './marker.ts';
-import { rangeOfPrefix, Side } from './side.ts';
+import { rangeOfPrefix, ClusterClient } from './side.ts';
 
 /** Returns true if the target has keys outside the prefix. @throws SideError, SilentError (rejects). */
 export async function hasOtherKeys(
@@ -11,7 +11,7 @@ export async function hasOtherKeys(
   prefix: ByteString,
 ): Promise<boolean> {
   const client = new EtcdClient(options);
-  const target = new Side('target', client, {
+  const target = new ClusterClient('target', client, {
     signal: new AbortController().signal,
     tell: () => {},
   });

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ByteString } from '@lockstep/client/protocol';
-import { Pages } from './pages.ts';
-import { rangeOfPrefix, type Side } from './side.ts';
+import { RangeCursor } from './pages.ts';
+import { rangeOfPrefix, type ClusterClient } from './side.ts';
 
 const mebibyte = 1024 * 1024;
 
@@ -29,7 +29,7 @@ class SmallThenLarge {
 test('the size of a page is limited when large values follow many small values', async () => {
   const store = new SmallThenLarge();
   // `Pages` calls no other method of `Side`.
-  const pages = new Pages(store as unknown as Side, rangeOfPrefix('' as ByteString), 1);
+  const pages = new RangeCursor(store as unknown as ClusterClient, rangeOfPrefix('' as ByteString), 1);
   let pairs = 0;
   await pages.next(() => ++pairs < 0);
   assert.equal(pairs, 20_000);

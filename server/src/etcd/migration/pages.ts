@@ -3,7 +3,7 @@ import type { KeyRange } from '../../core/model.ts';
 import { KV } from '../gen/rpc_pb.ts';
 import { arrayOf, bytesOf } from '../messages/scalars.ts';
 import { GrpcError, grpcCodes } from '../messages/status.ts';
-import type { Side } from './side.ts';
+import type { ClusterClient } from './side.ts';
 
 export interface Pair {
   readonly key: ByteString;
@@ -30,8 +30,8 @@ export class OvertakenError extends Error {
 }
 
 /** Iterates over the pairs of a range in key order, and holds one page in memory. */
-export class Pages {
-  readonly #side: Side;
+export class RangeCursor {
+  readonly #side: ClusterClient;
   readonly #rangeEnd: ByteString;
   readonly #revision: number;
   readonly #keysOnly: boolean;
@@ -43,7 +43,7 @@ export class Pages {
   #isLast = false;
 
   /** @param revision 0 reads each page at the current revision. */
-  constructor(side: Side, range: KeyRange, revision: number, keysOnly = false) {
+  constructor(side: ClusterClient, range: KeyRange, revision: number, keysOnly = false) {
     this.#side = side;
     this.#next = range.key;
     this.#rangeEnd = range.rangeEnd;

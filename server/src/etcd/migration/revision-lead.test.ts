@@ -4,7 +4,7 @@ import type { ByteString } from '@lockstep/client/protocol';
 import { KV } from '../gen/rpc_pb.ts';
 import type { MigrationEvent } from './events.ts';
 import { raiseByWriting } from './revision-lead.ts';
-import type { Side } from './side.ts';
+import type { ClusterClient } from './side.ts';
 
 test('raising the revision of etcd by writes reports progress', async () => {
   let revision = 100;
@@ -13,7 +13,7 @@ test('raising the revision of etcd by writes reports progress', async () => {
     return { header: { revision: BigInt(revision) } };
   };
   const events: MigrationEvent[] = [];
-  const reached = await raiseByWriting({ call } as unknown as Side, {
+  const reached = await raiseByWriting({ call } as unknown as ClusterClient, {
     now: 100,
     revision: 25_100,
     source: 15_100,

@@ -3,21 +3,21 @@ import { KV } from '../gen/rpc_pb.ts';
 import { arrayOf } from '../messages/scalars.ts';
 import { GrpcError, grpcCodes } from '../messages/status.ts';
 import { MigrationError, type MigrationEvent } from './events.ts';
-import type { Side } from './side.ts';
+import type { ClusterClient } from './side.ts';
 
 /** The target is raised again when its revision is less than this above the source's revision. */
-export const leadLeast = 5_000;
+export const leadMin = 5_000;
 /**
  * How far the target's revision is raised above the source's. The lead starts at `firstLead` and
  * doubles up to `leadMax`, because each raise compacts the whole target. A larger lead would make
  * it expensive to migrate back to etcd, whose revision can only be raised by writes.
  */
 export const firstLead = 10_000;
-export const leadMost = 160_000;
+export const leadMax = 160_000;
 /** The revision of etcd can only be raised by writes. This number of writes takes some minutes. */
 const writesMax = 1_000_000;
-const writesAtOnce = 100;
-const tellEveryWrites = 10_000;
+const concurrentWrites = 100;
+const reportEveryWrites = 10_000;
 
 /**
  * Raises the revision of an etcd cluster to `revision` by writes, one revision each, and compacts there.
@@ -25,7 +25,7 @@ const tellEveryWrites = 10_000;
  * @throws MigrationError if too many writes are necessary.
  */
 export async function raiseByWriting(
-  etcd: Side,
+  etcd: ClusterClient,
   at: {
     readonly now: number;
     readonly revision: number;
@@ -53,11 +53,11 @@ export async function raiseByWriting(
       left--;
       const { header } = await etcd.call(KV.method.put, { key });
       reached = Math.max(reached, Number(header?.revision ?? 0n));
-      if (++written % tellEveryWrites === 0)
+      if (++written % reportEveryWrites === 0)
         at.tell({ type: 'raising', revision: reached, to: revision });
     }
   };
-  await Promise.all(Array.from({ length: writesAtOnce }, write));
+  await Promise.all(Array.from({ length: concurrentWrites }, write));
   const { header } = await etcd.call(KV.method.deleteRange, { key });
   reached = Math.max(reached, Number(header?.revision ?? 0n));
   try {

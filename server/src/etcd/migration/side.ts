@@ -39,11 +39,11 @@ export class SilentError extends Error {
 }
 
 /** The source or target cluster. Requests are retried until the cluster responds. */
-export class Side {
+export class ClusterClient {
   readonly name: SideName;
   readonly client: EtcdClient;
   readonly signal: AbortSignal;
-  readonly #tell: (event: MigrationEvent) => void;
+  readonly #report: (event: MigrationEvent) => void;
   /**
    * If a cluster has never responded, its address may be wrong. Later, the migration waits for the end of an
    * outage.
@@ -59,7 +59,7 @@ export class Side {
     this.name = name;
     this.client = client;
     this.signal = options.signal;
-    this.#tell = options.tell;
+    this.#report = options.tell;
   }
 
   /**
@@ -104,7 +104,7 @@ export class Side {
 
   answered(): void {
     this.#hasAnswered = true;
-    if (this.#isSilent) this.#tell({ type: 'answers', side: this.name });
+    if (this.#isSilent) this.#report({ type: 'answers', side: this.name });
     this.#isSilent = false;
   }
 
@@ -119,7 +119,7 @@ export class Side {
     this.signal.throwIfAborted();
     if (this.#hasAnswered && !this.#isSilent) {
       this.#isSilent = true;
-      this.#tell({ type: 'waiting', side: this.name, why });
+      this.#report({ type: 'waiting', side: this.name, why });
     }
   }
 

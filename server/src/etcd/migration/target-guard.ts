@@ -1,14 +1,14 @@
 import type { KeyRange } from '../../core/model.ts';
 import { isMarker } from './marker.ts';
-import { Pages } from './pages.ts';
-import type { Side } from './side.ts';
+import { RangeCursor } from './pages.ts';
+import type { ClusterClient } from './side.ts';
 import { type Change, WatchFeed } from './watch-feed.ts';
 
 /** Limit of recorded changes. A message names only one of them. */
-const keptMax = 100;
+const recordedMax = 100;
 
 /** Changes to the target's keys by other clients during the migration. */
-export interface Foreign {
+export interface ForeignChanges {
   /** The first put; undefined if keys were only deleted, for example because a lease expired. */
   readonly put: Change | undefined;
   /** True if the target compacted history before it was read, so that deletions may have been missed. */
@@ -26,7 +26,7 @@ export type OwnRequest = 'write' | 'revoke';
  * from the migration's own writes by revision.
  */
 export class TargetGuard {
-  readonly #side: Side;
+  readonly #side: ClusterClient;
   readonly #range: KeyRange;
   #feed: WatchFeed;
   #isClosed = false;
@@ -43,7 +43,7 @@ export class TargetGuard {
   #failure: unknown;
   #wake: (() => void) | undefined;
 
-  constructor(side: Side, range: KeyRange, after: number) {
+  constructor(side: ClusterClient, range: KeyRange, after: number) {
     this.#side = side;
     this.#range = range;
     this.#feed = new WatchFeed(side, range, after);
@@ -69,7 +69,7 @@ export class TargetGuard {
     const from = this.#feed.next;
     // The next watch covers all later puts.
     const now = await this.#side.revision(this.#range);
-    const pages = new Pages(this.#side, this.#range, 0, true);
+    const pages = new RangeCursor(this.#side, this.#range, 0, true);
     await pages.next((pair) => {
       if (pair.revision >= from) this.#record({ type: 'put', ...pair });
       return this.#isClosed;
@@ -91,7 +91,7 @@ export class TargetGuard {
     const { revision, key } = change;
     if (isMarker(key) || isOf(this.#own.get(revision), change)) return;
     const known = this.#seen.get(revision);
-    if (known === undefined ? this.#seen.size < keptMax : known.type === 'delete') {
+    if (known === undefined ? this.#seen.size < recordedMax : known.type === 'delete') {
       this.#seen.set(revision, change);
     }
   }
@@ -108,7 +108,7 @@ export class TargetGuard {
    * Returns the changes by other clients since the last call. No request of the migration may be in progress.
    * @throws the error that closed the watch.
    */
-  take(): Foreign | undefined {
+  take(): ForeignChanges | undefined {
     if (this.#failure !== undefined) throw this.#failure;
     if (this.#seen.size === 0 && !this.#isUnknown) return undefined;
     const put = [...this.#seen.values()].find(({ type }) => type === 'put');

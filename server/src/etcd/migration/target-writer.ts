@@ -6,18 +6,18 @@ import { MigrationError, textOf } from './events.ts';
 import type { Leases } from './leases.ts';
 import type { Marker, Operation } from './marker.ts';
 import type { Pair } from './pages.ts';
-import type { Side } from './side.ts';
+import type { ClusterClient } from './side.ts';
 
 /** A transaction may have 128 operations, including the update of the marker. */
 const operationsMax = 120;
 /** Below the request limit of 1.5 MiB, which includes the other fields. */
 const batchBytesMax = 1024 * 1024;
 /** A larger pair does not fit into a request together with the marker. */
-const aloneBytes = 1_572_864 - 4_096;
+const largePairBytes = 1_572_864 - 4_096;
 const leaseAttempts = 5;
 
 export interface WriterHost {
-  readonly target: Side;
+  readonly target: ClusterClient;
   readonly marker: Marker;
   readonly leases: Leases;
   own(revision: number): void;
@@ -65,7 +65,7 @@ export class TargetWriter {
     for (let attempt = 1; batch.size > 0; attempt++) {
       await this.#dropEnded(batch);
       try {
-        if (bytes > aloneBytes) await this.#writeAlone(batch);
+        if (bytes > largePairBytes) await this.#writeAlone(batch);
         else await this.write([...batch].map(([key, pair]) => operationOf(key, pair)));
         return;
       } catch (error) {

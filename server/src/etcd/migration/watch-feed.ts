@@ -8,7 +8,7 @@ import { Watch, type WatchResponse } from '../gen/rpc_pb.ts';
 import { arrayOf, bytesOf } from '../messages/scalars.ts';
 import { GrpcError } from '../messages/status.ts';
 import type { Pair } from './pages.ts';
-import type { Side } from './side.ts';
+import type { ClusterClient } from './side.ts';
 
 export type Change =
   | ({ readonly type: 'put' } & Pair)
@@ -37,7 +37,7 @@ const waitMsMax = 2_000;
  * order of delivery.
  */
 export class WatchFeed {
-  readonly #side: Side;
+  readonly #side: ClusterClient;
   readonly #range: KeyRange;
   readonly #after: number;
   /**
@@ -48,7 +48,7 @@ export class WatchFeed {
   #stream: EtcdStream<typeof Watch.method.watch> | undefined;
   #isClosed = false;
 
-  constructor(side: Side, range: KeyRange, after: number) {
+  constructor(side: ClusterClient, range: KeyRange, after: number) {
     this.#side = side;
     this.#range = range;
     this.#after = after;

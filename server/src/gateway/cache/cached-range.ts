@@ -7,7 +7,7 @@ export interface KeyReply {
   readonly revision?: number;
 }
 
-interface KeptReply {
+interface CachedReply {
   readonly reply: Stamped<KeyReply>;
   readonly bytes: number;
 }
@@ -33,7 +33,7 @@ function tokenSize(token = ''): number {
 /** The replies to reads of one range by one user. A watch reports each change of the range. */
 export class CachedRange {
   readonly watchId: number;
-  readonly #replies = new Map<string, KeptReply>();
+  readonly #replies = new Map<string, CachedReply>();
   /** The tokens for which etcd has allowed a read, and when each result expires. */
   readonly #verifiedUntil = new Map<string | undefined, number>();
   /** The revision of the latest event; undefined until the watch has started. */

@@ -103,7 +103,7 @@ export class ReadCache {
         cached.verified(user?.token, this.#clock.monotonicMs());
         cached.set(name, reply);
       });
-      this.#makeRoom(cached);
+      this.#evict(cached);
     } else if (this.#readOnce.delete(rangeName)) void this.#watch(rangeName, request);
     else {
       this.#readOnce.add(rangeName);
@@ -118,7 +118,7 @@ export class ReadCache {
     this.#ranges.set(rangeName, cached);
     this.#names.set(watchId, rangeName);
     this.#bytes += cached.bytes;
-    this.#makeRoom(cached);
+    this.#evict(cached);
     const watch = watchMessage.of({ ranges: [range], progressNotify: true, keysOnly: true });
     try {
       await this.#stream.prepare(watch, user);
@@ -143,7 +143,7 @@ export class ReadCache {
   }
 
   /** Evicts the least recently used ranges and, as a last resort, the latest range's replies. */
-  #makeRoom(latest: CachedRange): void {
+  #evict(latest: CachedRange): void {
     for (const { watchId } of this.#ranges.values()) {
       if (this.#bytes <= this.#bytesMax) return;
       if (watchId !== latest.watchId) this.#forget(watchId);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { TableError } from '@lockstep/client/protocol';
-import { behindGateway, errorOf } from './answers.ts';
+import { rewriteMemberList, errorOf } from './answers.ts';
 
 test('the error of a member keeps its code, message and details', () => {
   const error = new TableError('compacted', 'too old', { compactRevision: 7 });
@@ -28,9 +28,9 @@ test('member lists have the health of members instead of client addresses, and o
   };
   const health = new Map([['1', { appliedIndex: 7 }]]);
   const hidden = { ...member, clientAddress: '', health: { appliedIndex: 7 } };
-  const changed = behindGateway('cluster.memberAdd', { member, members: [member] }, health);
+  const changed = rewriteMemberList('cluster.memberAdd', { member, members: [member] }, health);
   assert.deepEqual(changed, { member: hidden, members: [hidden] });
-  assert.deepEqual(behindGateway('cluster.members', { members: [] }, health), { members: [] });
+  assert.deepEqual(rewriteMemberList('cluster.members', { members: [] }, health), { members: [] });
   const result = { members: 'a field of another method' };
-  assert.equal(behindGateway('kv.put', result, health), result);
+  assert.equal(rewriteMemberList('kv.put', result, health), result);
 });

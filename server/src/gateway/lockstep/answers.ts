@@ -18,11 +18,11 @@ export function errorOf(status: number, text: string): TableError {
   }
   // Either a proxy answered instead of the member, or a newer version sent an unknown error.
   const sentence = message ?? `a member responded with HTTP status ${status}`;
-  const isPassing = code === undefined ? status >= 500 : data.retryable === true;
-  return new TableError(isPassing ? 'timeout' : 'internal', sentence);
+  const isTransient = code === undefined ? status >= 500 : data.retryable === true;
+  return new TableError(isTransient ? 'timeout' : 'internal', sentence);
 }
 
-interface GivenError {
+interface ReceivedError {
   readonly code?: number;
   readonly message?: string;
   readonly data: {
@@ -33,7 +33,7 @@ interface GivenError {
   };
 }
 
-function wireErrorIn(text: string): GivenError {
+function wireErrorIn(text: string): ReceivedError {
   try {
     const { error } = JSON.parse(text);
     return { ...error, data: { ...error?.data } };
@@ -46,7 +46,7 @@ function wireErrorIn(text: string): GivenError {
  * Removes client addresses from member lists, because clients would use them as endpoints instead of the gateway, and
  * adds the health of the members.
  */
-export function behindGateway(
+export function rewriteMemberList(
   name: UnaryMethodName,
   result: object,
   health: ReadonlyMap<MemberId, MemberHealth>,

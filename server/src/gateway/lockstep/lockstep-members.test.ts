@@ -254,7 +254,7 @@ test("a response waits until the client can accept it", async (t) => {
   const member = await ScriptedMember.start(t, 'a');
   const { members } = open(t, [member]);
   const events: string[] = [];
-  const room = {
+  const budget = {
     reserveAnswer: async (bytes: number, isWrite: boolean): Promise<void> => {
       events.push(`${bytes > 0} ${isWrite}`);
     },
@@ -264,8 +264,8 @@ test("a response waits until the client can accept it", async (t) => {
     response.setHeader('content-length', text.length);
     response.end(text);
   };
-  await members.call('lease.list', {}, undefined, room);
-  await members.call('kv.put', { key: 'a', value: '1' }, undefined, room);
+  await members.call('lease.list', {}, undefined, budget);
+  await members.call('kv.put', { key: 'a', value: '1' }, undefined, budget);
   assert.deepEqual(events, ['true false', 'true true']);
 });
 

@@ -14,11 +14,11 @@ import {
 import type { EtcdTls } from '../../etcd/client/dialing.ts';
 import type { Clock } from '../../ports.ts';
 import type { UpstreamUser } from '../../service/caller.ts';
-import type { AnswerRoom } from '../../service/service.ts';
+import type { ResponseBudget } from '../../service/service.ts';
 import type { BackupOptions, History, SnapshotStream } from '../../store.ts';
 import { hasCode } from '../errors.ts';
 import { tokenOf } from '../tokens.ts';
-import { behindGateway, errorOf } from './answers.ts';
+import { rewriteMemberList, errorOf } from './answers.ts';
 import { MemberConnection } from './member-connection.ts';
 import type { MemberLink } from './member-link.ts';
 import { LostCallError, MemberRequests, MemberSnapshot, textOf } from './member-requests.ts';
@@ -40,7 +40,7 @@ export interface LockstepMembersOptions {
 const transferMsMax = 10_000;
 
 /** Members run these methods for callers without a user. A token could have expired, and would be refused. */
-const openMethods: ReadonlySet<UnaryMethodName> = new Set<UnaryMethodName>([
+const anonymousMethods: ReadonlySet<UnaryMethodName> = new Set<UnaryMethodName>([
   ...(['auth.status', 'auth.login', 'maintenance.status'] as const),
 ]);
 
@@ -102,10 +102,10 @@ export class LockstepMembers {
     name: Name,
     params: ParamsOf<Name>,
     user: UpstreamUser | undefined,
-    room: AnswerRoom,
+    budget: ResponseBudget,
   ): Promise<ResultOf<Name>> {
     const body = JSON.stringify(params);
-    const token = openMethods.has(name) ? undefined : tokenOf(user, this.#options.tls);
+    const token = anonymousMethods.has(name) ? undefined : tokenOf(user, this.#options.tls);
     const post = async (url: string, started?: (call: ClientRequest) => void): Promise<string> => {
       const headers = {
         'content-type': 'application/json',
@@ -115,14 +115,14 @@ export class LockstepMembers {
       const path = `/v1/${name}`;
       const request = { url, method: 'POST', path, headers, body, started } as const;
       const response = await this.#requests.send(request);
-      return bodyOf(response, room, !isIdempotent(name), user);
+      return bodyOf(response, budget, !isIdempotent(name), user);
     };
     const text =
       name === 'maintenance.moveLeader'
-        ? await this.#atLeader(post)
-        : await this.#atMember(({ url }, started) => post(url, started), isIdempotent(name));
+        ? await this.#callLeader(post)
+        : await this.#callMember(({ url }, started) => post(url, started), isIdempotent(name));
     // The member speaks the protocol, whose types are those of this method.
-    return behindGateway(name, JSON.parse(text), this.#options.health()) as ResultOf<Name>;
+    return rewriteMemberList(name, JSON.parse(text), this.#options.health()) as ResultOf<Name>;
   }
 
   /** @throws TableError (rejects) like {@link call}. */
@@ -133,7 +133,7 @@ export class LockstepMembers {
   ): Promise<SnapshotStream> {
     const path = `/v1/snapshot?serializable=${serializable}${confirms ? '&confirms=true' : ''}`;
     const headers = authorization(tokenOf(user, this.#options.tls));
-    const response = await this.#atMember(
+    const response = await this.#callMember(
       ({ url }, started) =>
         this.#requests.send({ url, method: 'GET', path, headers, body: '', started }),
       true,
@@ -143,9 +143,9 @@ export class LockstepMembers {
   }
 
   /** @param isRetryable whether the request may safely run twice. */
-  async #atMember<Answer>(
+  async #callMember<Answer>(
     send: (link: MemberLink, started: (call: ClientRequest) => void) => Promise<Answer>,
-    isRepeatable: boolean,
+    isRetryable: boolean,
   ): Promise<Answer> {
     // A member that has just failed may be tried once more.
     for (let triesLeft = this.#options.urls.length + 1; ; triesLeft--) {
@@ -158,14 +158,14 @@ export class LockstepMembers {
           continue;
         if (!(error instanceof LostCallError)) throw error;
         if (!error.isSent) this.#connection.leave(link, error.message);
-        if (triesLeft > 1 && (isRepeatable || !error.isSent)) continue;
-        throw lost(link.url, error);
+        if (triesLeft > 1 && (isRetryable || !error.isSent)) continue;
+        throw noResponseError(link.url, error);
       }
     }
   }
 
   /** Only the leader transfers its leadership; the other members refuse the call. */
-  async #atLeader(
+  async #callLeader(
     post: (url: string, started: (call: ClientRequest) => void) => Promise<string>,
   ): Promise<string> {
     const limited = (call: ClientRequest): void => {
@@ -176,7 +176,7 @@ export class LockstepMembers {
       try {
         return await post(url, limited);
       } catch (error) {
-        if (error instanceof LostCallError && error.isSent) throw lost(url, error);
+        if (error instanceof LostCallError && error.isSent) throw noResponseError(url, error);
         if (error instanceof TableError && error.code !== 'not_leader') throw error;
         if (error instanceof TableError) refusal = error;
         else if (!(error instanceof LostCallError)) throw error;
@@ -195,7 +195,7 @@ function authorization(token: string | undefined): { readonly authorization?: st
   return token === undefined ? {} : { authorization: `Bearer ${token}` };
 }
 
-function lost(url: string, { isSent, message }: LostCallError): TableError {
+function noResponseError(url: string, { isSent, message }: LostCallError): TableError {
   const sentence = `the member at ${url} did not respond: ${message}`;
   return new TableError(isSent ? 'timeout' : 'no_leader', sentence);
 }
@@ -206,13 +206,13 @@ function lost(url: string, { isSent, message }: LostCallError): TableError {
  */
 async function bodyOf(
   response: IncomingMessage,
-  room: AnswerRoom,
+  budget: ResponseBudget,
   isWrite: boolean,
   user: UpstreamUser | undefined,
 ): Promise<string> {
   if (response.statusCode !== 200) throw await refusalOf(response, user);
   try {
-    await room.reserveAnswer?.(Number(response.headers['content-length'] ?? 0), isWrite);
+    await budget.reserveAnswer?.(Number(response.headers['content-length'] ?? 0), isWrite);
   } catch (error) {
     response.destroy();
     throw error;

@@ -18,7 +18,7 @@ export interface MemberConnectionOptions {
 const retryMs = 1_000;
 const searchPauseMs = 500;
 
-type Opened =
+type OpenResult =
   | { readonly link: MemberLink; readonly hasLeader: boolean }
   | { readonly reason: string };
 
@@ -32,7 +32,7 @@ export class MemberConnection {
   #search: Promise<void> | undefined;
   #searchAgainAtMs = 0;
   /** Resolvers for links that are waiting for their first heartbeat. */
-  readonly #opening = new Map<MemberLink, (opened: Opened) => void>();
+  readonly #opening = new Map<MemberLink, (opened: OpenResult) => void>();
   readonly #stopTicks: Cancel;
   #isClosed = false;
 
@@ -120,7 +120,7 @@ export class MemberConnection {
     return link;
   }
 
-  #open(url: string): Promise<Opened> {
+  #open(url: string): Promise<OpenResult> {
     const { tls, clock } = this.#options;
     return new Promise((resolve) => {
       const link = new MemberLink({

@@ -6,7 +6,7 @@ import { LockstepMembers, type LockstepMembersOptions } from './lockstep-members
 const answerMsMax = 2_000;
 
 /** These stream errors say nothing about the server: it was busy or stopping. */
-const passing: ReadonlySet<number> = new Set([
+const transientCodes: ReadonlySet<number> = new Set([
   constants.NGHTTP2_NO_ERROR,
   constants.NGHTTP2_REFUSED_STREAM,
   constants.NGHTTP2_CANCEL,
@@ -51,7 +51,7 @@ function versionAnswer(session: ClientHttp2Session): Promise<boolean | undefined
     stream.on('error', () => {});
     stream.on('close', () => {
       // A gRPC-only server resets the stream but keeps the connection.
-      const isRefused = !session.destroyed && !passing.has(stream.rstCode ?? 0);
+      const isRefused = !session.destroyed && !transientCodes.has(stream.rstCode ?? 0);
       resolve(isRefused ? false : undefined);
     });
   });

@@ -1,5 +1,5 @@
 import { TableError } from '@lockstep/client/protocol';
-import { type KeySpan, pointOf, spanOf } from '../../core/key-spans.ts';
+import { type KeySpan, singleKeySpan, spanOf } from '../../core/key-spans.ts';
 import { putReplyMessage, rangeMessage } from '../../core/messages/requests.ts';
 import { emptyBytes } from '../../core/model.ts';
 import type {
@@ -15,7 +15,7 @@ import type {
  * Builds an operation's reply from the state that it read. `before` is the revision after the
  * previous operation.
  */
-interface Step {
+interface ReplyBuilder {
   readonly read: RangeRequest | undefined;
   reply(state: RangeReply, before: number): TxnOperationReply;
 }
@@ -25,14 +25,14 @@ interface Step {
  * @throws TableError (rejects) `reply_evicted` if the history is compacted, the caller may no
  * longer read the keys, or an operation depends on the other operations.
  */
-export async function firstReplies(
+export async function reconstructReplies(
   store: Pick<Store, 'run'>,
   operations: readonly TxnOperation[],
   revision: number,
 ): Promise<readonly TxnOperationReply[]> {
   const flat = operations.flatMap((operation) => operationsIn(operation, revision));
   const replies = await repliesOf(store, flat, revision);
-  return nested(operations, replies[Symbol.iterator]());
+  return nestReplies(operations, replies[Symbol.iterator]());
 }
 
 /** Returns the operations of a nested transaction, if it always runs the same ones. */
@@ -40,12 +40,12 @@ function operationsIn(operation: TxnOperation, revision: number): readonly TxnOp
   if (operation.type !== 'txn') return [operation];
   const { compares, success } = operation.request;
   // The branch that ran is not recorded.
-  if (compares.length > 0) throw evicted(revision);
+  if (compares.length > 0) throw evictedError(revision);
   return success.flatMap((inner) => operationsIn(inner, revision));
 }
 
 /** Puts the replies of nested operations into the replies of their transactions. */
-function nested(
+function nestReplies(
   operations: readonly TxnOperation[],
   replies: Iterator<TxnOperationReply>,
 ): readonly TxnOperationReply[] {
@@ -56,7 +56,7 @@ function nested(
       before = value?.revision ?? before;
       return value === undefined ? [] : [value];
     }
-    const results = nested(operation.request.success, replies);
+    const results = nestReplies(operation.request.success, replies);
     before = results.at(-1)?.revision ?? before;
     return [{ type: 'txn', reply: { succeeded: true, results }, revision: before } as const];
   });
@@ -67,7 +67,7 @@ async function repliesOf(
   operations: readonly TxnOperation[],
   revision: number,
 ): Promise<readonly TxnOperationReply[]> {
-  const steps = operations.map((_, at) => stepOf(operations, at, revision));
+  const steps = operations.map((_, at) => builderOf(operations, at, revision));
   const reads = steps.flatMap(({ read }) => (read === undefined ? [] : [read]));
   const states = await readAll(store, reads, revision);
   let before = revision - 1;
@@ -95,11 +95,11 @@ async function readAll(
   } catch (error) {
     const isGone =
       error instanceof TableError && /^(compacted|permission_denied)$/.test(error.code);
-    throw isGone ? evicted(revision) : error;
+    throw isGone ? evictedError(revision) : error;
   }
 }
 
-function stepOf(operations: readonly TxnOperation[], at: number, revision: number): Step {
+function builderOf(operations: readonly TxnOperation[], at: number, revision: number): ReplyBuilder {
   const operation = operations[at];
   switch (operation?.type) {
     case 'put': {
@@ -115,7 +115,7 @@ function stepOf(operations: readonly TxnOperation[], at: number, revision: numbe
     }
     case 'deleteRange': {
       const { prevKv, ...range } = operation.request;
-      if (writes(operations.slice(0, at), range)) throw evicted(revision);
+      if (writesTo(operations.slice(0, at), range)) throw evictedError(revision);
       return {
         read: { ...readAt(range, revision - 1), countOnly: !prevKv },
         reply: ({ kvs, count }, before) => ({
@@ -131,14 +131,14 @@ function stepOf(operations: readonly TxnOperation[], at: number, revision: numbe
       return { read, reply: (reply, before) => ({ type: 'range', reply, revision: before }) };
     }
     default:
-      throw evicted(revision);
+      throw evictedError(revision);
   }
 
   /** A range sees the writes before it, but not those after it. */
   function readRevision(): number {
     const range = operation?.request as KeyRange;
-    if (!writes(operations.slice(0, at), range)) return revision - 1;
-    if (writes(operations.slice(at + 1), range)) throw evicted(revision);
+    if (!writesTo(operations.slice(0, at), range)) return revision - 1;
+    if (writesTo(operations.slice(at + 1), range)) throw evictedError(revision);
     return revision;
   }
 }
@@ -149,10 +149,10 @@ export function readAt({ key, rangeEnd }: KeyRange, revision: number): RangeRequ
 }
 
 /** Returns true if an operation writes a key of the range. */
-function writes(operations: readonly TxnOperation[], range: KeyRange): boolean {
+function writesTo(operations: readonly TxnOperation[], range: KeyRange): boolean {
   const read = spanOf(range);
   return operations.some(({ type, request }) => {
-    if (type === 'put') return overlap(pointOf(request.key), read);
+    if (type === 'put') return overlap(singleKeySpan(request.key), read);
     return type === 'deleteRange' && overlap(spanOf(request), read);
   });
 }
@@ -162,6 +162,6 @@ function overlap(left: KeySpan, right: KeySpan): boolean {
   return startsBeforeEnd(left, right) && startsBeforeEnd(right, left);
 }
 
-function evicted(revision: number): TableError {
+function evictedError(revision: number): TableError {
   return new TableError('reply_evicted', undefined, { revision });
 }

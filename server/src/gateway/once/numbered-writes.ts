@@ -24,7 +24,7 @@ import {
   clientPut,
   deleteAcknowledged,
   isNew,
-  ordered,
+  encodeSortable,
   ownerKey,
   ownerPut,
   receiptKey,
@@ -55,7 +55,7 @@ interface ClientState {
 const clientIdPattern = /^[1-9]\d{0,18}$/;
 
 /** Registers clients, and uses their sequence numbers to run each write exactly once. */
-export class NumberedWrites {
+export class ExactlyOnceWrites {
   readonly #store: Pick<Store, 'run'>;
   readonly #clients: ClientRecords;
   readonly #writer: Writer | undefined;
@@ -79,7 +79,7 @@ export class NumberedWrites {
     } catch (error) {
       // Without its key, the lease is unused. If this fails too, the lease expires.
       this.#store.run('lease.revoke', { id: clientId }).catch(() => {});
-      throw isDenied(error) ? receiptsDenied() : explained(error);
+      throw isDenied(error) ? receiptsDenied() : explainNoSpace(error);
     }
   }
 
@@ -102,7 +102,7 @@ export class NumberedWrites {
         const grant = { id: this.#clients.newId(), ttl: clientTtl };
         return (await this.#store.run('lease.grant', grant)).id;
       } catch (error) {
-        if (!(error instanceof TableError && error.code === 'lease_exists')) throw explained(error);
+        if (!(error instanceof TableError && error.code === 'lease_exists')) throw explainNoSpace(error);
       }
     }
   }
@@ -128,7 +128,7 @@ export class NumberedWrites {
       failure: [],
     };
     const { succeeded, results, stamp } = await this.#txn(request);
-    if (!succeeded) return this.#repeated(once);
+    if (!succeeded) return this.#earlierOutcome(once);
     this.#renew(clientId);
     if (deletes) this.#clients.noteDeletion(once);
     return { isFirst: true, results, stamp };
@@ -142,7 +142,7 @@ export class NumberedWrites {
     checkOnce(once);
     await this.#claim(once.clientId);
     const { client } = await this.#read(once);
-    if (client.value > ordered(once.sequence)) throw new TableError('reply_evicted');
+    if (client.value > encodeSortable(once.sequence)) throw new TableError('reply_evicted');
     this.#renew(once.clientId);
   }
 
@@ -164,7 +164,7 @@ export class NumberedWrites {
     return [];
   }
 
-  async #repeated(once: Once): Promise<WriteOutcome> {
+  async #earlierOutcome(once: Once): Promise<WriteOutcome> {
     const { receipt, stamp } = await this.#read(once);
     // The client has acknowledged the write.
     if (receipt === undefined) throw new TableError('reply_evicted');
@@ -187,7 +187,7 @@ export class NumberedWrites {
       return await this.#store.run('kv.txn', request);
     } catch (error) {
       if (isDenied(error) && !(await this.#mayUseReceipts())) throw receiptsDenied();
-      throw explained(error);
+      throw explainNoSpace(error);
     }
   }
 
@@ -243,7 +243,7 @@ function receiptsDenied(): TableError {
 }
 
 /** When etcd is out of space, it accepts deletes and compactions, but not their receipts. */
-function explained(error: unknown): unknown {
+function explainNoSpace(error: unknown): unknown {
   if (!(error instanceof TableError) || error.code !== 'no_space') return error;
   return new TableError(
     'no_space',

@@ -5,14 +5,14 @@ import { storeWith } from '../../../../test/support/store-with.ts';
 import { TestStore } from '../../../../test/support/test-store.ts';
 import type { PutRequest, RangeRequest, Store, TxnOperation, TxnRequest } from '../../store.ts';
 import { clientTtl } from './client-records.ts';
-import { ClientRecords, OnceStore, receiptPrefix } from './once-store.ts';
+import { ClientRecords, ExactlyOnceStore, receiptPrefix } from './once-store.ts';
 
 const bytes = (text: string) => text as ByteString;
 
 /** Two gateways over one store, and a registered client. */
 async function setUp() {
   const store = new TestStore();
-  const gateway = () => new OnceStore(store, new ClientRecords(() => 0));
+  const gateway = () => new ExactlyOnceStore(store, new ClientRecords(() => 0));
   const [first, second] = [gateway(), gateway()];
   const { clientId } = await first.run('client.register', {});
   const once = (sequence: number, ackedBelow = 1): Once => ({ clientId, sequence, ackedBelow });
@@ -167,7 +167,7 @@ test('writes renew the lease of their client once in a third of its TTL', async 
   });
   let now = 0;
   const records = new ClientRecords(() => now);
-  const gateway = new OnceStore(renewing, records);
+  const gateway = new ExactlyOnceStore(renewing, records);
   for (const sequence of [1, 2, 3]) await gateway.run('kv.put', put('a'), { once: once(sequence) });
   assert.deepEqual(renewed, [clientId]);
   now += (clientTtl * 1000) / 3;
@@ -281,7 +281,7 @@ test('a user without permission for the receipts is told the prefix', async () =
   const { store, once } = await setUp();
   const denied = () => Promise.reject(new TableError('permission_denied'));
   const withoutReceipts = storeWith(store, { 'kv.put': denied, 'kv.txn': denied });
-  const gateway = new OnceStore(withoutReceipts, new ClientRecords(() => 0));
+  const gateway = new ExactlyOnceStore(withoutReceipts, new ClientRecords(() => 0));
   const refused = { code: 'permission_denied', message: /"readwrite" .* "\\xfflockstep\/"/ };
   await assert.rejects(gateway.run('client.register', {}), refused);
   await assert.rejects(gateway.run('kv.put', put('a'), { once: once(1) }), refused);
@@ -290,7 +290,7 @@ test('a user without permission for the receipts is told the prefix', async () =
       JSON.stringify(request).includes('secret') ? denied() : store.run('kv.txn', request, options),
   });
   await assert.rejects(
-    new OnceStore(withReceipts, new ClientRecords(() => 0)).run('kv.put', put('secret'), {
+    new ExactlyOnceStore(withReceipts, new ClientRecords(() => 0)).run('kv.put', put('secret'), {
       once: once(1),
     }),
     { code: 'permission_denied', message: 'etcdserver: permission denied' },
@@ -308,9 +308,9 @@ test('a numbered delete without space is refused with a way to free space', asyn
 });
 
 /** A gateway without memory of earlier requests, as one user may use it. */
-function gatewayFor(store: Store, name: string, token = name): OnceStore {
+function gatewayFor(store: Store, name: string, token = name): ExactlyOnceStore {
   const writer = { token, name: async () => bytes(name) };
-  return new OnceStore(store, new ClientRecords(() => 0), writer);
+  return new ExactlyOnceStore(store, new ClientRecords(() => 0), writer);
 }
 
 test('[W-101] the numbers of a client belong to the user who registered it', async () => {
@@ -365,7 +365,7 @@ test('the user of a client costs one request for each token', async () => {
 
 test('users cannot revoke the lease of a client, or attach keys to it', async () => {
   const store = new TestStore();
-  const gateway = new OnceStore(store, new ClientRecords(() => 0));
+  const gateway = new ExactlyOnceStore(store, new ClientRecords(() => 0));
   const { clientId } = await gateway.run('client.register', {});
   const attached = put('a', '', { lease: clientId });
   const success = [{ type: 'put', request: attached } as const];

@@ -17,10 +17,10 @@ import type {
 import { isReadOnly } from '../../store.ts';
 import type { ClientRecords } from './client-records.ts';
 import { isClientId } from './client-records.ts';
-import { firstReplies } from './first-replies.ts';
-import { NumberedWrites } from './numbered-writes.ts';
+import { reconstructReplies } from './first-replies.ts';
+import { ExactlyOnceWrites } from './numbered-writes.ts';
 import { receiptAt, receiptPut } from './receipts.ts';
-import { SeparateWrites } from './separate-writes.ts';
+import { NonTxnWrites } from './separate-writes.ts';
 import { checkUserLease, checkUserPut, receiptPrefix, userRange, userTxn } from './user-keys.ts';
 import type { Writer } from './writer.ts';
 
@@ -36,10 +36,10 @@ const failedValue = 'f' as ByteString;
  * transaction, so a retry finds the receipt through any gateway. The retry's reply is reconstructed
  * from the key history.
  */
-export class OnceStore implements Pick<Store, 'run'> {
+export class ExactlyOnceStore implements Pick<Store, 'run'> {
   readonly #store: Pick<Store, 'run'>;
-  readonly #writes: NumberedWrites;
-  readonly #separate: SeparateWrites;
+  readonly #writes: ExactlyOnceWrites;
+  readonly #nonTxnWrites: NonTxnWrites;
   readonly #written: (once: Once, revision: number, value?: ByteString) => void;
 
   /**
@@ -57,8 +57,8 @@ export class OnceStore implements Pick<Store, 'run'> {
       clients.noteReceipt(once);
       written(receiptAt(once, revision, value));
     };
-    this.#writes = new NumberedWrites(store, clients, writer);
-    this.#separate = new SeparateWrites(store, this.#writes);
+    this.#writes = new ExactlyOnceWrites(store, clients, writer);
+    this.#nonTxnWrites = new NonTxnWrites(store, this.#writes);
   }
 
   run<Name extends StoreMethod>(
@@ -100,15 +100,15 @@ export class OnceStore implements Pick<Store, 'run'> {
     'kv.compact': (request, { once }) =>
       once === undefined
         ? this.#store.run('kv.compact', request)
-        : this.#separate.compact(request, once),
+        : this.#nonTxnWrites.compact(request, once),
     'lease.grant': (request, { once }) =>
       once === undefined
         ? this.#store.run('lease.grant', request)
-        : this.#separate.grant(request, once),
+        : this.#nonTxnWrites.grant(request, once),
     'lease.revoke': async (request, { once }) => {
       checkUserLease(request.id);
       if (once === undefined) return this.#store.run('lease.revoke', request);
-      return this.#separate.revoke(request, once);
+      return this.#nonTxnWrites.revoke(request, once);
     },
     'lease.timeToLive': async (request) => {
       const reply = await this.#store.run('lease.timeToLive', request);
@@ -130,7 +130,7 @@ export class OnceStore implements Pick<Store, 'run'> {
     this.#written(once, stamp.revision);
     const [result] = outcome.isFirst
       ? outcome.results
-      : await firstReplies(this.#store, [operation], stamp.revision);
+      : await reconstructReplies(this.#store, [operation], stamp.revision);
     return { result, stamp };
   }
 
@@ -154,7 +154,7 @@ export class OnceStore implements Pick<Store, 'run'> {
     }
     const succeeded = outcome.receipt === succeededValue;
     const branch = succeeded ? txn.success : txn.failure;
-    const results = await firstReplies(this.#store, branch, stamp.revision);
+    const results = await reconstructReplies(this.#store, branch, stamp.revision);
     return { succeeded, results, stamp };
   }
 }

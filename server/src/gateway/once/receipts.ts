@@ -35,11 +35,11 @@ export function ownerPut(clientId: string, user: ByteString): TxnOperation {
 }
 
 export function receiptKey({ clientId, sequence }: Once): ByteString {
-  return `${clientKey(clientId)}/${ordered(sequence)}` as ByteString;
+  return `${clientKey(clientId)}/${encodeSortable(sequence)}` as ByteString;
 }
 
 /** Encodes a number so that byte order is numeric order: a letter for the number of digits, then the digits. */
-export function ordered(number: number): ByteString {
+export function encodeSortable(number: number): ByteString {
   const digits = String(number);
   return `${String.fromCharCode(96 + digits.length)}${digits}` as ByteString;
 }
@@ -60,7 +60,7 @@ export function receiptAt(once: Once, revision: number, value = emptyBytes): Key
 }
 
 export function clientPut(clientId: string, ackedBelow: number): PutRequest {
-  return putOf(clientKey(clientId), ordered(ackedBelow), clientId);
+  return putOf(clientKey(clientId), encodeSortable(ackedBelow), clientId);
 }
 
 /** True if the client exists, has not acknowledged this write, and the write has no receipt. */
@@ -78,7 +78,7 @@ function acknowledgesLessThan(clientId: string, sequence: number): Compare {
     rangeEnd: emptyBytes,
     target: 'value',
     operator: '<',
-    operand: ordered(sequence),
+    operand: encodeSortable(sequence),
   };
 }
 
@@ -88,7 +88,7 @@ function acknowledgesLessThan(clientId: string, sequence: number): Compare {
  */
 export function deleteAcknowledged({ clientId, ackedBelow }: Once): TxnOperation {
   const key = `${clientKey(clientId)}/` as ByteString;
-  const rangeEnd = `${key}${ordered(ackedBelow)}` as ByteString;
+  const rangeEnd = `${key}${encodeSortable(ackedBelow)}` as ByteString;
   return {
     type: 'txn',
     request: {

@@ -12,7 +12,7 @@ import type {
   TxnOperation,
   TxnRequest,
 } from '../../store.ts';
-import { ClientRecords, OnceStore } from './once-store.ts';
+import { ClientRecords, ExactlyOnceStore } from './once-store.ts';
 
 type Write =
   | Exclude<TxnOperation, { type: 'range' }>
@@ -112,7 +112,7 @@ const sent: fc.Arbitrary<Sent> = fc.record({
   repeats: fc.array(fc.nat(3), { maxLength: 2 }),
 });
 
-async function send(store: OnceStore, { type, request }: Write, once: Once): Promise<object> {
+async function send(store: ExactlyOnceStore, { type, request }: Write, once: Once): Promise<object> {
   switch (type) {
     case 'put':
       return store.run('kv.put', request, { once });
@@ -136,7 +136,7 @@ async function send(store: OnceStore, { type, request }: Write, once: Once): Pro
 async function run(writes: readonly Sent[], isRepeating: boolean) {
   const cluster = new TestStore();
   const gateway = () =>
-    new OnceStore(
+    new ExactlyOnceStore(
       cluster,
       new ClientRecords(
         () => 0,

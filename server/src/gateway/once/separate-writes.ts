@@ -21,18 +21,18 @@ import type {
 } from '../../store.ts';
 import { readAt } from './first-replies.ts';
 import { probeLease } from './lease-probe.ts';
-import type { NumberedWrites, WriteOutcome } from './numbered-writes.ts';
+import type { ExactlyOnceWrites, WriteOutcome } from './numbered-writes.ts';
 import { putOf, receiptKey, receiptPut } from './receipts.ts';
 
 /**
  * Runs the exactly-once writes that cannot be part of an etcd transaction. The receipt is written
  * first to record the intent, so a retry that finds the work already done reports success.
  */
-export class SeparateWrites {
+export class NonTxnWrites {
   readonly #store: Pick<Store, 'run'>;
-  readonly #writes: NumberedWrites;
+  readonly #writes: ExactlyOnceWrites;
 
-  constructor(store: Pick<Store, 'run'>, writes: NumberedWrites) {
+  constructor(store: Pick<Store, 'run'>, writes: ExactlyOnceWrites) {
     this.#store = store;
     this.#writes = writes;
   }

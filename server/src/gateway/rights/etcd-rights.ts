@@ -13,15 +13,15 @@ import type {
 import type { Upstream } from '../calls.ts';
 import { hasCode, isDenied } from '../errors.ts';
 import { userRange } from '../once/user-keys.ts';
-import { escapesEtcd, isCheckedByEtcd, type Needs, needsOf } from './needs.ts';
-import type { RightsProbes } from './rights-probes.ts';
+import { bypassesEtcdAuth, isCheckedByEtcd, type RequiredPermissions, requiredPermissions } from './needs.ts';
+import type { PermissionsProbes } from './rights-probes.ts';
 
 /** Checking a lease reads all its keys, so the result is cached for this long. */
 const leaseCheckMs = 60_000;
 const checkedLeasesMax = 50_000;
 
 /** Lockstep members require a user for these methods, but many etcd versions do not. */
-const openAtEtcd: ReadonlySet<StoreMethod> = new Set<StoreMethod>([
+const anonymousInEtcd: ReadonlySet<StoreMethod> = new Set<StoreMethod>([
   'lease.grant',
   'lease.revoke',
   'lease.timeToLive',
@@ -30,7 +30,7 @@ const openAtEtcd: ReadonlySet<StoreMethod> = new Set<StoreMethod>([
   'maintenance.alarms',
 ]);
 
-export interface SharedRights {
+export interface SharedPermissions {
   readonly cluster: Pick<Upstream, 'isAuthEnabled'>;
   readonly clock: Clock;
   /** When each user's permission to use a lease was verified, by lease and user, oldest first. */
@@ -44,12 +44,12 @@ export interface SharedRights {
  * extra request for a transaction with a receipt or nested transactions, and two requests a minute
  * for each lease in use.
  */
-export class EtcdRights {
-  readonly #shared: SharedRights;
-  readonly #probes: RightsProbes;
+export class EtcdPermissions {
+  readonly #shared: SharedPermissions;
+  readonly #probes: PermissionsProbes;
   readonly #user: UpstreamUser | undefined;
 
-  constructor(shared: SharedRights, probes: RightsProbes, user: UpstreamUser | undefined) {
+  constructor(shared: SharedPermissions, probes: PermissionsProbes, user: UpstreamUser | undefined) {
     this.#shared = shared;
     this.#probes = probes;
     this.#user = user;
@@ -65,14 +65,14 @@ export class EtcdRights {
     if (this.#user === undefined) {
       // Authentication may just have been enabled.
       const isUnchecked =
-        name === 'kv.txn' && escapesEtcd(request as TxnRequest, once !== undefined);
+        name === 'kv.txn' && bypassesEtcdAuth(request as TxnRequest, once !== undefined);
       const needsUser = this.#shared.cluster.isAuthEnabled && name !== 'auth.status';
       if (needsUser || isUnchecked) await this.requireUser();
       return send();
     }
-    const needs = needsOf(name, request);
+    const needs = requiredPermissions(name, request);
     // etcd rejects a JWT issued before a password change only in key requests.
-    if (needs.root || openAtEtcd.has(name)) await this.requireUser();
+    if (needs.root || anonymousInEtcd.has(name)) await this.requireUser();
     if (needs.root && !name.startsWith('auth.') && !(await this.#probes.isRoot()))
       throw rootDenied();
     if (!isCheckedByEtcd(name, request, once !== undefined)) await this.#requireKeys(needs);
@@ -88,10 +88,10 @@ export class EtcdRights {
     return this.#probes.requireUser();
   }
 
-  async #requireKeys({ keys }: Needs): Promise<void> {
+  async #requireKeys({ keys }: RequiredPermissions): Promise<void> {
     const sent = keys.map(({ action, range }) => ({ action, range: userRange(range) }));
-    const lacking = keys[await this.#probes.firstLacking(sent)];
-    if (lacking !== undefined) throw keysDenied(lacking.action, lacking.range);
+    const missing = keys[await this.#probes.firstLacking(sent)];
+    if (missing !== undefined) throw keysDenied(missing.action, missing.range);
   }
 
   async #requireLease(id: LeaseId, name: StoreMethod): Promise<void> {
@@ -108,9 +108,9 @@ export class EtcdRights {
       checkedLeases.set(entry, clock.monotonicMs());
     } catch (error) {
       // etcd's clients renew with tokens that have expired, and a full etcd must keep its leases.
-      const isExcused =
+      const isExempt =
         name === 'lease.keepAlive' && hasCode(error, 'invalid_auth_token', 'no_space');
-      if (!isExcused) throw error;
+      if (!isExempt) throw error;
     }
   }
 
@@ -139,7 +139,7 @@ export class EtcdRights {
   }
 
   /** Rethrows the error, naming the missing permission if etcd denied the request. */
-  async #explain(error: unknown, needs: Needs): Promise<never> {
+  async #explain(error: unknown, needs: RequiredPermissions): Promise<never> {
     if (!isDenied(error) || error.message !== errorTable.permission_denied.text) throw error;
     if (needs.root) throw rootDenied();
     await this.#requireKeys(needs).catch((found: unknown) => {

@@ -9,10 +9,10 @@ import { deleteRangeMessage, rangeMessage } from '../../core/messages/requests.t
 import type { Store, TxnOperation } from '../../store.ts';
 import { hasCode, isDenied } from '../errors.ts';
 import { probeLease } from '../once/lease-probe.ts';
-import type { KeyRight } from './needs.ts';
+import type { KeyPermission } from './needs.ts';
 
 /** Probes a user's permissions with requests that etcd authorizes but that change nothing. */
-export class RightsProbes {
+export class PermissionsProbes {
   readonly #etcd: Pick<Store, 'run'>;
 
   constructor(etcd: Pick<Store, 'run'>) {
@@ -30,21 +30,21 @@ export class RightsProbes {
   }
 
   /** Returns the index of the first permission that the user lacks, or -1. */
-  async firstLacking(rights: readonly KeyRight[]): Promise<number> {
-    if (rights.length === 0) return -1;
-    if (rights.length <= limits.txnOperationsMax && (await this.#hasAll(rights))) return -1;
-    if (rights.length === 1) return 0;
-    const half = rights.length >> 1;
-    const first = await this.firstLacking(rights.slice(0, half));
+  async firstLacking(permissions: readonly KeyPermission[]): Promise<number> {
+    if (permissions.length === 0) return -1;
+    if (permissions.length <= limits.txnOperationsMax && (await this.#hasAll(permissions))) return -1;
+    if (permissions.length === 1) return 0;
+    const half = permissions.length >> 1;
+    const first = await this.firstLacking(permissions.slice(0, half));
     if (first >= 0) return first;
-    const second = await this.firstLacking(rights.slice(half));
+    const second = await this.firstLacking(permissions.slice(half));
     return second < 0 ? -1 : half + second;
   }
 
   /** Also returns false if the probe exceeds etcd's request limits. */
-  async #hasAll(rights: readonly KeyRight[]): Promise<boolean> {
+  async #hasAll(permissions: readonly KeyPermission[]): Promise<boolean> {
     // Without conditions, this branch never runs.
-    const failure = rights.map(
+    const failure = permissions.map(
       ({ action, range }): TxnOperation =>
         action === 'read'
           ? { type: 'range', request: rangeMessage.of(range) }
@@ -53,14 +53,14 @@ export class RightsProbes {
     try {
       return await isPermitted(this.#etcd.run('kv.txn', { compares: [], success: [], failure }));
     } catch (error) {
-      if (rights.length > 1 && hasCode(error, 'too_many_operations', 'request_too_large'))
+      if (permissions.length > 1 && hasCode(error, 'too_many_operations', 'request_too_large'))
         return false;
       throw error;
     }
   }
 
   /** @param keys in ascending order. */
-  async mayAccess(action: KeyRight['action'], keys: readonly ByteString[]): Promise<boolean> {
+  async mayAccess(action: KeyPermission['action'], keys: readonly ByteString[]): Promise<boolean> {
     const [first] = keys;
     if (first !== undefined && keys.length > limits.txnOperationsMax) {
       // Usually one permission covers all keys.
@@ -72,8 +72,8 @@ export class RightsProbes {
         this.mayAccess(action, keys.slice(half))
       );
     }
-    const rights = keys.map((key) => ({ action, range: { key, rangeEnd: emptyBytes } }));
-    return (await this.firstLacking(rights)) < 0;
+    const permissions = keys.map((key) => ({ action, range: { key, rangeEnd: emptyBytes } }));
+    return (await this.firstLacking(permissions)) < 0;
   }
 
   async mayUseLease(id: LeaseId): Promise<boolean> {

@@ -2,7 +2,7 @@ import type { Clock } from '../../ports.ts';
 import type { GatewayWatch } from './gateway-watch.ts';
 import type { RevisionBatches } from './revision-batches.ts';
 
-const eventsPerTurn = 2_000;
+const eventsPerIteration = 2_000;
 const eventsPerWatch = 200;
 
 /** Delivers logged events to lagging watches, round-robin, until they catch up. */
@@ -26,7 +26,7 @@ export class DeliveryQueue {
 
   #work(): void {
     this.#isScheduled = false;
-    let left = eventsPerTurn;
+    let left = eventsPerIteration;
     for (const watch of this.#watches) {
       this.#watches.delete(watch);
       const events = this.#deliver(watch);

@@ -5,7 +5,7 @@ import { GrpcError } from '../../etcd/messages/status.ts';
 import type { Clock } from '../../ports.ts';
 import type { UpstreamUser } from '../../service/caller.ts';
 import type { UpstreamCalls } from '../calls.ts';
-import type { ClusterHistory } from '../cluster-history.ts';
+import type { RestoreDetector } from '../cluster-history.ts';
 import { isRefusal } from '../errors.ts';
 import type { DeliveryQueue } from './delivery-queue.ts';
 import type { GatewayWatch, WatchFeed, WatchOwner } from './gateway-watch.ts';
@@ -27,7 +27,7 @@ export interface FeedSetup {
   readonly batches: RevisionBatches;
   readonly memory: LogMemory;
   readonly queue: DeliveryQueue;
-  readonly history: Pick<ClusterHistory, 'confirm' | 'lost' | 'received'>;
+  readonly history: Pick<RestoreDetector, 'confirm' | 'lost' | 'received'>;
   readonly waitingBytesMax: number;
 }
 
@@ -193,7 +193,7 @@ export class Feed implements WatchFeed {
       for await (const item of this.#call.items()) {
         if (this.#isClosed || !this.#take(item)) break;
         // Slow clients apply backpressure to the upstream member instead of filling the log.
-        if (this.#live.size === 0) await this.#wanted();
+        if (this.#live.size === 0) await this.#waitForDemand();
       }
     } catch (error) {
       if (!(error instanceof TableError || error instanceof GrpcError)) throw error;
@@ -210,7 +210,7 @@ export class Feed implements WatchFeed {
     }
   }
 
-  #wanted(): Promise<void> {
+  #waitForDemand(): Promise<void> {
     return new Promise((resolve) => {
       this.#wake = resolve;
     });
@@ -313,11 +313,11 @@ export class Feed implements WatchFeed {
   }
 
   /** @param includeActive also notify watches that had an event since the last notification. */
-  #sendProgress(isForServed: boolean): void {
+  #sendProgress(includeActive: boolean): void {
     for (const [owner, watches] of this.#live) {
       const ids: number[] = [];
       for (const watch of watches) {
-        const isDue = watch.request.progressNotify && (isForServed || !watch.isServed);
+        const isDue = watch.request.progressNotify && (includeActive || !watch.isServed);
         if (isDue && watch.next <= this.complete + 1) ids.push(watch.id);
         watch.isServed = false;
       }

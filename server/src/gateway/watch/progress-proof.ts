@@ -4,7 +4,7 @@ const queueMs = 50;
 const catchUpMs = 250;
 const revisionsPerMs = 50;
 
-interface Answer {
+interface ProgressResponse {
   readonly revision: number;
   readonly at: number;
 }
@@ -14,17 +14,17 @@ interface Answer {
  * has sent earlier events, so a response is trusted only if no event arrives between it and a later
  * one. If the call's other watches are receiving events, the two responses must be some time apart.
  */
-export class ProgressProof {
+export class ProgressVerifier {
   readonly #watches: readonly number[];
   readonly #start: number;
   readonly #isExact: boolean;
   /** Watches that may still receive events from before they were created. */
   readonly #behind: Set<number>;
   #catchUpMs = catchUpMs;
-  #latest: Answer | undefined;
+  #latest: ProgressResponse | undefined;
   #hasEventSinceLatest = false;
   /** An earlier answer, and the watches that had events since. */
-  #first: Answer | undefined;
+  #first: ProgressResponse | undefined;
   readonly #servedSinceFirst = new Set<number>();
 
   /**

@@ -1,5 +1,5 @@
 import type { WatchBatch, WatchSpec } from '../../core/model.ts';
-import { eventFor, optionsOf, passesFilters } from '../../core/watch/watch-spec.ts';
+import { eventFor, optionsKeyOf, passesFilters } from '../../core/watch/watch-spec.ts';
 import type { FeedRevision } from './revision-log.ts';
 
 const revisionsKept = 256;
@@ -8,18 +8,18 @@ const eventsPerPart = 1_000;
 
 /** Creates the batches of a revision. Watches with the same events share them, so that an API encodes them once. */
 export class RevisionBatches {
-  readonly #made = new Map<FeedRevision, Map<string, readonly WatchBatch[]>>();
+  readonly #cache = new Map<FeedRevision, Map<string, readonly WatchBatch[]>>();
 
   /** Returns the parts of the revision for a watch; none if its filters exclude all events. */
   of(revision: FeedRevision, spec: WatchSpec): readonly WatchBatch[] {
-    let bySpec = this.#made.get(revision);
+    let bySpec = this.#cache.get(revision);
     if (bySpec === undefined) {
       bySpec = new Map();
-      this.#made.set(revision, bySpec);
-      const [oldest] = this.#made.keys();
-      if (this.#made.size > revisionsKept && oldest !== undefined) this.#made.delete(oldest);
+      this.#cache.set(revision, bySpec);
+      const [oldest] = this.#cache.keys();
+      if (this.#cache.size > revisionsKept && oldest !== undefined) this.#cache.delete(oldest);
     }
-    const name = optionsOf(spec);
+    const name = optionsKeyOf(spec);
     const made = bySpec.get(name) ?? batchesOf(revision, spec);
     bySpec.set(name, made);
     return made;

@@ -10,7 +10,7 @@ const runningMax = 32;
 /** The response for any key tells whether a token is valid. */
 const anyKey: KeyRange = { key: '\0' as KeyRange['key'], rangeEnd: emptyBytes };
 
-type Verdict = 'permitted' | 'denied' | 'token refused';
+type CheckResult = 'permitted' | 'denied' | 'token refused';
 
 /** Rejects if the user may not read the ranges. */
 export type AuthoriseRanges = (
@@ -22,7 +22,7 @@ export type AuthoriseRanges = (
  * Ends the watches whose token the cluster refuses, and those whose user may no longer read their ranges. etcd itself
  * checks both only when a watch is created.
  */
-export class RightsChecks {
+export class PermissionsChecks {
   readonly #authorise: AuthoriseRanges;
   readonly #refused = new Set<Topic>();
   #isChecking = false;
@@ -43,9 +43,9 @@ export class RightsChecks {
   async refused(topic: Topic): Promise<void> {
     if (this.#refused.has(topic)) return;
     this.#refused.add(topic);
-    const verdict = await this.#verdictOn(topic.user, topic.ranges);
-    if (verdict === 'token refused') await this.#check([topic]);
-    if (verdict === 'denied') topic.endAll('permission_denied');
+    const result = await this.#checkAccess(topic.user, topic.ranges);
+    if (result === 'token refused') await this.#check([topic]);
+    if (result === 'denied') topic.endAll('permission_denied');
     this.#refused.delete(topic);
   }
 
@@ -64,27 +64,27 @@ export class RightsChecks {
     }
     await forEach(byToken.values(), async (watches) => {
       const user = watches[0]?.user;
-      const verdict = await this.#verdictOn(user && withoutPassword(user), [anyKey]);
-      if (verdict !== 'token refused') return;
+      const result = await this.#checkAccess(user && withoutPassword(user), [anyKey]);
+      if (result !== 'token refused') return;
       for (const watch of watches) {
         const hasPassword = watch.user?.logInAgain !== undefined;
         const isRefused =
-          !hasPassword || (await this.#verdictOn(watch.user, [anyKey])) === 'token refused';
+          !hasPassword || (await this.#checkAccess(watch.user, [anyKey])) === 'token refused';
         if (isRefused) endWithToken(watch);
       }
     });
     await forEach(topics, async (topic) => {
       if (!topic.takeLatestToken()) return;
-      const verdict = await this.#verdictOn(topic.user, topic.ranges);
-      if (verdict === 'denied') topic.endAll('permission_denied');
+      const result = await this.#checkAccess(topic.user, topic.ranges);
+      if (result === 'denied') topic.endAll('permission_denied');
     });
   }
 
   /** Without an answer of the cluster, watches continue until the next check. */
-  async #verdictOn(
+  async #checkAccess(
     user: UpstreamUser | undefined,
     ranges: readonly KeyRange[],
-  ): Promise<Verdict | undefined> {
+  ): Promise<CheckResult | undefined> {
     try {
       await this.#authorise(user, ranges);
       return 'permitted';

@@ -9,7 +9,7 @@ import type { TopicPlan } from './watch-call.ts';
 const revisionsAheadMax = 10_000;
 
 /** A feed that starts at most this many revisions back begins reading immediately. */
-const revisionsAtOnceMax = 100;
+const recentRevisionsMax = 100;
 
 export interface TopicSetup extends FeedSetup {
   /** The latest revision that the gateway knows. */
@@ -71,7 +71,7 @@ export class Topic implements WatchTopic {
     const feed = new Feed(this.#setup, this, next);
     this.#feeds.push(feed);
     // A feed of older events opens at the next tick, so that clients that reconnect together share it.
-    if (next > this.#setup.latest() - revisionsAtOnceMax) feed.open();
+    if (next > this.#setup.latest() - recentRevisionsMax) feed.open();
     return feed;
   }
 

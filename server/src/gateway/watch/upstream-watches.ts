@@ -1,5 +1,5 @@
 import { type ByteString, TableError } from '@lockstep/client/protocol';
-import { type KeySpan, spanOf, unite } from '../../core/key-spans.ts';
+import { type KeySpan, spanOf, mergeSpans } from '../../core/key-spans.ts';
 import { watchMessage } from '../../core/messages/requests.ts';
 import type { KeyRange, WatchRequest, WatchSink } from '../../core/model.ts';
 import { KV } from '../../etcd/gen/rpc_pb.ts';
@@ -8,7 +8,7 @@ import { GrpcError } from '../../etcd/messages/status.ts';
 import type { Cancel, Clock } from '../../ports.ts';
 import type { UpstreamUser } from '../../service/caller.ts';
 import type { UpstreamCalls } from '../calls.ts';
-import type { ClusterHistory } from '../cluster-history.ts';
+import type { RestoreDetector } from '../cluster-history.ts';
 import { hasCode } from '../errors.ts';
 import { userRange } from '../once/user-keys.ts';
 import { DeliveryQueue } from './delivery-queue.ts';
@@ -17,7 +17,7 @@ import type { UpstreamWatchStream } from './gateway-stream.ts';
 import { GatewayStream, type StreamHost } from './gateway-stream.ts';
 import { LogMemory } from './log-memory.ts';
 import { RevisionBatches } from './revision-batches.ts';
-import { RightsChecks } from './rights-checks.ts';
+import { PermissionsChecks } from './rights-checks.ts';
 import { Topic, type TopicSetup } from './topic.ts';
 import { WatchCall } from './watch-call.ts';
 
@@ -31,7 +31,7 @@ const mebibyte = 1024 * 1024;
 export interface UpstreamWatchesOptions {
   readonly calls: UpstreamCalls;
   readonly clock: Clock;
-  readonly history: ClusterHistory;
+  readonly history: RestoreDetector;
   /** Returns the revision of the cluster with one cheap request, which concurrent callers share. */
   currentRevision(): Promise<number>;
   /** Rejects with `permission_denied` or `invalid_auth_token` if the user may not read the ranges. */
@@ -73,7 +73,7 @@ export class UpstreamWatches {
   readonly #streamHost: StreamHost;
   readonly #stopTicks: Cancel;
   readonly #revision: FreshRevision;
-  readonly #rights: RightsChecks;
+  readonly #permissions: PermissionsChecks;
   #watches = 0;
   #latest = 0;
   #notifyAt: number;
@@ -83,7 +83,7 @@ export class UpstreamWatches {
     this.#options = options;
     const { calls, clock, history } = options;
     this.#revision = new FreshRevision(() => options.currentRevision());
-    this.#rights = new RightsChecks((user, ranges) => options.authorise(user, ranges));
+    this.#permissions = new PermissionsChecks((user, ranges) => options.authorise(user, ranges));
     const batches = new RevisionBatches();
     this.#queue = new DeliveryQueue(clock, batches);
     const memory = new LogMemory({
@@ -99,7 +99,7 @@ export class UpstreamWatches {
       queue: this.#queue,
       waitingBytesMax: options.waitingBytesMax ?? 8 * mebibyte,
       latest: () => this.#latest,
-      refused: (topic) => void this.#rights.refused(topic),
+      refused: (topic) => void this.#permissions.refused(topic),
       advanced: () => this.#settle(),
     };
     this.#streamHost = this.#hostOfStreams();
@@ -212,7 +212,7 @@ export class UpstreamWatches {
 
   #topicOf({ ranges, prevKv }: WatchRequest, user: UpstreamUser | undefined): Topic {
     // Previous values double the traffic, and etcd reads each from its disk, so only watches that need them pay for them.
-    const plan = { ranges: disjoint(this.#rangesOf({ ranges })), prevKv };
+    const plan = { ranges: mergeRanges(this.#rangesOf({ ranges })), prevKv };
     const name = JSON.stringify([user?.name, plan]);
     let topic = this.#topics.get(name);
     if (topic === undefined) {
@@ -240,7 +240,7 @@ export class UpstreamWatches {
     }
     if (now < this.#refreshAt) return;
     this.#refreshAt = now + refreshMs;
-    void this.#rights.checkAll(this.#topics.values());
+    void this.#permissions.checkAll(this.#topics.values());
   }
 
   /** Requests the progress of feeds with watches that need it, or of all feeds. */
@@ -256,7 +256,7 @@ export class UpstreamWatches {
   }
 }
 
-interface Start {
+interface WatchStart {
   /** At least one. */
   readonly ranges: readonly KeyRange[];
   readonly startRevision: number;
@@ -266,7 +266,7 @@ interface Start {
 async function checkHistory(
   calls: UpstreamCalls,
   user: UpstreamUser | undefined,
-  { ranges, startRevision }: Start,
+  { ranges, startRevision }: WatchStart,
 ): Promise<void> {
   const key = arrayOf(ranges[0]?.key ?? ('\0' as KeyRange['key']));
   const request = { key, revision: BigInt(startRevision), countOnly: true, serializable: true };
@@ -291,7 +291,7 @@ const noClock = { monotonicMs: () => 0, every: () => () => {} };
 async function compactRevisionAt(
   calls: UpstreamCalls,
   user: UpstreamUser | undefined,
-  { ranges, startRevision }: Start,
+  { ranges, startRevision }: WatchStart,
 ): Promise<number | undefined> {
   const watch = watchMessage.of({ ranges: ranges.slice(0, 1) });
   const plan = { ...watch, start: startRevision, waitingBytesMax: 0 };
@@ -309,11 +309,11 @@ async function compactRevisionAt(
 }
 
 /** Returns sorted ranges with the same keys that do not overlap; none if no key can match. */
-function disjoint(ranges: readonly KeyRange[]): readonly KeyRange[] {
-  return unite(ranges.map(spanOf).filter(isPossible)).map(rangeOf);
+function mergeRanges(ranges: readonly KeyRange[]): readonly KeyRange[] {
+  return mergeSpans(ranges.map(spanOf).filter(canMatch)).map(rangeOf);
 }
 
-function isPossible({ start, end }: KeySpan): boolean {
+function canMatch({ start, end }: KeySpan): boolean {
   return end === undefined || start < end;
 }
 

@@ -5,7 +5,7 @@ import type { Watch, WatchResponse } from '../../etcd/gen/rpc_pb.ts';
 import { messageOf } from '../../etcd/messages/proto-form.ts';
 import { arrayOf } from '../../etcd/messages/scalars.ts';
 import type { Cancel, Clock } from '../../ports.ts';
-import { ProgressProof } from './progress-proof.ts';
+import { ProgressVerifier } from './progress-proof.ts';
 import type { FeedRevision } from './revision-log.ts';
 import { RevisionMerger } from './revision-merger.ts';
 
@@ -29,7 +29,7 @@ export interface CallPlan extends TopicPlan {
  * A watch is paused by canceling it, and recreated once its buffered events are consumed. The
  * states track what the member has confirmed.
  */
-type Pause = 'cancelling' | 'cancelled' | 'creating';
+type PauseState = 'cancelling' | 'cancelled' | 'creating';
 
 export type CallItem =
   | { readonly type: 'created' }
@@ -53,10 +53,10 @@ export class WatchCall {
   readonly #plan: CallPlan;
   readonly #clock: CallClock;
   readonly #merger: RevisionMerger;
-  readonly #proof: ProgressProof;
+  readonly #verifier: ProgressVerifier;
   /** The revision of the member when it created each watch. */
   readonly #createdAt = new Map<number, number>();
-  readonly #paused = new Map<number, Pause>();
+  readonly #paused = new Map<number, PauseState>();
   /** Set while a progress request has no answer: stops the timer that repeats the request. */
   #cancelRepeat: Cancel | undefined;
   #askAgainMs = askAgainMsMin;
@@ -70,11 +70,11 @@ export class WatchCall {
     this.#clock = clock;
     const count = plan.ranges.length;
     this.#merger = new RevisionMerger(count, plan.start - 1);
-    this.#proof = new ProgressProof(count, plan.start, isExact);
+    this.#verifier = new ProgressVerifier(count, plan.start, isExact);
   }
 
   get isCaughtUp(): boolean {
-    return this.#proof.isCaughtUp;
+    return this.#verifier.isCaughtUp;
   }
 
   close(): void {
@@ -90,10 +90,10 @@ export class WatchCall {
   }
 
   tick(): void {
-    if (this.#goal > this.#merger.complete && this.#createdAt.size > 0) this.#ask();
+    if (this.#goal > this.#merger.complete && this.#createdAt.size > 0) this.#requestProgress();
   }
 
-  #ask(): void {
+  #requestProgress(): void {
     if (this.#cancelRepeat !== undefined) return;
     this.#stream.send({ requestUnion: { case: 'progressRequest', value: {} } });
     const pauseMs = this.#askAgainMs;
@@ -146,28 +146,28 @@ export class WatchCall {
     if (answer.events.length > 0) return this.#received(watch, answer);
     if (watch >= 0) {
       // A member sends these notifications only for watches that have received all events.
-      this.#proof.caughtUp(watch);
+      this.#verifier.caughtUp(watch);
       this.#pass(watch, revision);
       return this.#takeRevisions(true);
     }
     this.#answered();
-    this.#proof.answered(revision, this.#clock.monotonicMs(), (each, upTo) =>
+    this.#verifier.answered(revision, this.#clock.monotonicMs(), (each, upTo) =>
       this.#pass(each, upTo),
     );
     // A second response can confirm this one immediately. Otherwise the next request waits for a
     // tick.
-    if (this.#proof.isCaughtUp && revision >= this.#goal) this.tick();
+    if (this.#verifier.isCaughtUp && revision >= this.#goal) this.tick();
     return this.#takeRevisions();
   }
 
   #created(watch: number, revision: number): CallItem | undefined {
     this.#createdAt.set(watch, revision);
-    if (this.#paused.delete(watch)) this.#proof.restarted(watch);
+    if (this.#paused.delete(watch)) this.#verifier.restarted(watch);
     if (this.#createdAt.size < this.#plan.ranges.length) return undefined;
-    this.#proof.created(revision - this.#plan.start + 1);
+    this.#verifier.created(revision - this.#plan.start + 1);
     // Each event needs a progress response. Check now whether the watches are behind, so that the
     // first event waits for only one.
-    if (this.#plan.ranges.length > 1) this.#ask();
+    if (this.#plan.ranges.length > 1) this.#requestProgress();
     else this.tick();
     return { type: 'created' };
   }
@@ -176,9 +176,9 @@ export class WatchCall {
     const events = answer.events.map((event) => messageOf(eventMessage, event));
     const late = this.#merger.add(watch, events, !answer.fragment);
     if (late !== undefined) return { type: 'late', revision: late };
-    this.#proof.served(watch);
+    this.#verifier.served(watch);
     const last = events.at(-1)?.kv.modRevision ?? 0;
-    if (last > (this.#createdAt.get(watch) ?? 0)) this.#proof.caughtUp(watch);
+    if (last > (this.#createdAt.get(watch) ?? 0)) this.#verifier.caughtUp(watch);
     // The other watches may have events of the same revision.
     if (this.#plan.ranges.length > 1) this.reach(last);
     const item = this.#takeRevisions();

@@ -11,7 +11,7 @@ export interface Purpose {
   readonly usages: readonly Usage[];
 }
 
-export interface Flaw {
+export interface CertProblem {
   readonly kind: 'time' | 'name' | Usage;
   /** The message, which is printed after the file name. */
   readonly text: string;
@@ -19,26 +19,26 @@ export interface Flaw {
 
 export type Validity = Pick<X509Certificate, 'validFrom' | 'validTo'>;
 
-export function flawsOf(certificate: X509Certificate, purpose: Purpose | undefined): Flaw[] {
+export function certProblemsOf(certificate: X509Certificate, purpose: Purpose | undefined): CertProblem[] {
   return [
-    timeFlaw(certificate),
-    purpose && nameFlaw(certificate, purpose.host),
-    ...(purpose?.usages ?? []).map((usage) => usageFlaw(certificate, usage)),
-  ].filter((flaw) => flaw !== undefined);
+    validityProblem(certificate),
+    purpose && nameProblem(certificate, purpose.host),
+    ...(purpose?.usages ?? []).map((usage) => usageProblem(certificate, usage)),
+  ].filter((problem) => problem !== undefined);
 }
 
 export function firstToExpireOf(all: readonly X509Certificate[]): X509Certificate | undefined {
   return [...all].sort((a, b) => Date.parse(a.validTo) - Date.parse(b.validTo))[0];
 }
 
-export function timeFlaw({ validFrom, validTo }: Validity): Flaw | undefined {
+export function validityProblem({ validFrom, validTo }: Validity): CertProblem | undefined {
   if (Date.parse(validTo) < Date.now()) return { kind: 'time', text: `expired on ${validTo}` };
   if (Date.parse(validFrom) > Date.now())
     return { kind: 'time', text: `is not valid before ${validFrom}; check the system clock` };
   return undefined;
 }
 
-function nameFlaw(certificate: X509Certificate, host: string): Flaw | undefined {
+function nameProblem(certificate: X509Certificate, host: string): CertProblem | undefined {
   const match = isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host);
   if (match !== undefined) return undefined;
   const names = certificate.subjectAltName ?? 'no host name';
@@ -46,7 +46,7 @@ function nameFlaw(certificate: X509Certificate, host: string): Flaw | undefined 
   return { kind: 'name', text };
 }
 
-function usageFlaw(certificate: X509Certificate, usage: Usage): Flaw | undefined {
+function usageProblem(certificate: X509Certificate, usage: Usage): CertProblem | undefined {
   // Node's `keyUsage` is the extended key usage. A certificate without it allows every usage.
   if (certificate.keyUsage?.includes(usageIds[usage]) ?? true) return undefined;
   return {

@@ -41,12 +41,12 @@ export function nameRefusal(
     if (name !== undefined && allowed.names.includes(name)) return undefined;
     return `its certificate is for ${JSON.stringify(name ?? certificate.subject)}, but only ${wanted} may connect`;
   }
-  if (allowed.names.some((name) => isFor(certificate, name))) return undefined;
+  if (allowed.names.some((name) => matchesHost(certificate, name))) return undefined;
   const names = certificate.subjectAltName ?? 'no host name';
   return `its certificate is for ${names}, but only ${wanted} may connect`;
 }
 
-function isFor(certificate: X509Certificate, name: string): boolean {
+function matchesHost(certificate: X509Certificate, name: string): boolean {
   if (isIP(name) !== 0) return certificate.checkIP(name) !== undefined;
   return certificate.checkHost(name, { subject: 'never' }) !== undefined;
 }

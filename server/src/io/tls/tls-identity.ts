@@ -3,11 +3,11 @@ import { stat } from 'node:fs/promises';
 import { createSecureContext, type SecureContextOptions, type TLSSocket } from 'node:tls';
 import { messageOf } from '@lockstep/client/internal/base';
 import {
-  type Flaw,
+  type CertProblem,
   firstToExpireOf,
-  flawsOf,
+  certProblemsOf,
   type Purpose,
-  timeFlaw,
+  validityProblem,
   type Validity,
 } from './certificate-flaws.ts';
 import { type AllowedNames, nameRefusal } from './certificate-names.ts';
@@ -60,11 +60,11 @@ export class TlsIdentity {
   readonly #checkMs: number;
   /** The open connections that a later revocation list can end, with the certificates of their peers. */
   readonly #revocable = new Map<TLSSocket, X509Certificate | undefined>();
-  #loaded: Loaded;
+  #loaded: LoadedFiles;
   #generation = 0;
   #checkedAt = performance.now();
   #refusedStamp = '';
-  #flawedStamp = '';
+  #badCertStamp = '';
   #warnedAt = 0;
   #checking: Promise<void> | undefined;
 
@@ -82,7 +82,7 @@ export class TlsIdentity {
     options: TlsIdentityOptions,
     events: TlsIdentityEvents,
     checkMs: number,
-    loaded: Loaded,
+    loaded: LoadedFiles,
   ) {
     this.#options = options;
     this.#events = events;
@@ -109,8 +109,8 @@ export class TlsIdentity {
   }
 
   /** Why clients or peers would reject the current certificate. */
-  get flaws(): readonly Flaw[] {
-    return flawsOf(this.#loaded.leaf, this.#options.purpose);
+  get flaws(): readonly CertProblem[] {
+    return certProblemsOf(this.#loaded.leaf, this.#options.purpose);
   }
 
   /**
@@ -140,7 +140,7 @@ export class TlsIdentity {
         this.#checking = undefined;
       });
     }
-    return this.#checking === undefined ? Promise.resolve() : withinLimit(this.#checking);
+    return this.#checking === undefined ? Promise.resolve() : waitWithTimeout(this.#checking);
   }
 
   /** Reloads the files if they have changed, and warns once a day of certificates that expire soon. Never rejects. */
@@ -154,8 +154,8 @@ export class TlsIdentity {
     if (stamp === this.#loaded.stamp || stamp === this.#refusedStamp) return;
     try {
       const loaded = await load(this.#options);
-      const flaw = this.#reasonToKeep(loaded.leaf);
-      if (flaw !== undefined) return await this.#keepCertificate(loaded.stamp, flaw);
+      const problem = this.#reasonToKeep(loaded.leaf);
+      if (problem !== undefined) return await this.#keepCertificate(loaded.stamp, problem);
       this.#use(loaded);
       this.#refusedStamp = '';
       this.#events.reloaded(
@@ -177,33 +177,33 @@ export class TlsIdentity {
   async #applyRevocations(): Promise<void> {
     const { crlFile } = this.#options;
     if (crlFile === undefined) return;
-    const lists = await readLists(crlFile).catch(() => undefined);
+    const lists = await readCrls(crlFile).catch(() => undefined);
     if (lists !== undefined) this.#use({ ...this.#loaded, lists, revoked: revokedIn(lists) });
   }
 
   /**
    * Returns a problem that only the new certificate has, provided the old one is currently valid.
    */
-  #reasonToKeep(next: X509Certificate): Flaw | undefined {
+  #reasonToKeep(next: X509Certificate): CertProblem | undefined {
     const present = this.flaws.map(({ kind }) => kind);
     if (present.includes('time')) return undefined;
-    return flawsOf(next, this.#options.purpose).find(({ kind }) => !present.includes(kind));
+    return certProblemsOf(next, this.#options.purpose).find(({ kind }) => !present.includes(kind));
   }
 
   /**
    * Loads only the new CAs and CRLs. The new certificate may become valid later, so each check
    * rereads it.
    */
-  async #keepCertificate(stamp: string, flaw: Flaw): Promise<void> {
-    if (this.#flawedStamp === stamp) return;
-    this.#flawedStamp = stamp;
+  async #keepCertificate(stamp: string, problem: CertProblem): Promise<void> {
+    if (this.#badCertStamp === stamp) return;
+    this.#badCertStamp = stamp;
     this.#events.warned(
-      `keeping the previous certificate because the new one in ${this.#options.certFile} ${flaw.text}`,
+      `keeping the previous certificate because the new one in ${this.#options.certFile} ${problem.text}`,
     );
     this.#use({ ...(await load(this.#options, this.#loaded.pair)), stamp: '' });
   }
 
-  #use(loaded: Loaded): void {
+  #use(loaded: LoadedFiles): void {
     this.#loaded = loaded;
     this.#generation++;
     const revoked = [...this.#revocable].filter(([, peer]) => isRevoked(peer, loaded.revoked));
@@ -226,7 +226,7 @@ export class TlsIdentity {
   }
 
   #warnOf(what: string, validity: Validity): void {
-    const problem = timeFlaw(validity)?.text ?? nearExpiry(validity);
+    const problem = validityProblem(validity)?.text ?? nearExpiry(validity);
     if (problem === undefined) return;
     this.#warnedAt = Date.now();
     this.#events.warned(`${what} ${problem}`);
@@ -244,7 +244,7 @@ interface FirstToExpire {
   readonly ca: X509Certificate | undefined;
 }
 
-interface Loaded {
+interface LoadedFiles {
   readonly context: SecureContextOptions;
   readonly pair: { readonly cert: string; readonly key: string };
   readonly leaf: X509Certificate;
@@ -256,7 +256,7 @@ interface Loaded {
 }
 
 /** @param pair a certificate and its key, in place of those in the files. */
-async function load(options: TlsIdentityOptions, pair?: Loaded['pair']): Promise<Loaded> {
+async function load(options: TlsIdentityOptions, pair?: LoadedFiles['pair']): Promise<LoadedFiles> {
   // Compute the stamp before reading: if a file is replaced in the meantime, the stamp differs and the files are read
   // again.
   const stamp = await stampOf(options);
@@ -265,7 +265,7 @@ async function load(options: TlsIdentityOptions, pair?: Loaded['pair']): Promise
     pair?.cert ?? readTextOf('certificate', certFile),
     pair?.key ?? readTextOf('private key', keyFile),
     caFile === undefined ? undefined : readTextOf('CA certificate', caFile),
-    crlFile === undefined ? [] : readLists(crlFile),
+    crlFile === undefined ? [] : readCrls(crlFile),
   ]);
   const chain = certificatesIn(cert, certFile);
   const trusted = caFile === undefined ? [] : certificatesIn(ca ?? '', caFile);
@@ -313,7 +313,7 @@ function trustAnchor({ raw }: X509Certificate): string {
   return [`-----BEGIN ${label}-----`, ...lines, `-----END ${label}-----`, ''].join('\n');
 }
 
-async function readLists(file: string): Promise<readonly RevocationList[]> {
+async function readCrls(file: string): Promise<readonly RevocationList[]> {
   const bytes = await readFileOf('revocation list', file);
   try {
     return readRevocationLists(bytes);
@@ -340,7 +340,7 @@ async function stampOf(options: TlsIdentityOptions): Promise<string> {
   return stamps.join(' ');
 }
 
-async function withinLimit(checking: Promise<void>): Promise<void> {
+async function waitWithTimeout(checking: Promise<void>): Promise<void> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<void>((resolve) => {
     timer = setTimeout(resolve, waitMsMax);

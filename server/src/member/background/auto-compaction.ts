@@ -70,7 +70,7 @@ export class AutoCompaction {
     if (this.#now < this.#nextScheduled) return 0;
     const target =
       this.#options.mode === 'periodic'
-        ? this.#oldEnough()
+        ? this.#retentionCutoff()
         : Math.max(0, revision - this.#options.revisions);
     if (target <= compactRevision) return 0;
     this.#nextScheduled = this.#now + this.#options.everyTicks;
@@ -97,7 +97,7 @@ export class AutoCompaction {
   }
 
   /** Returns the newest revision that is at least as old as the retention period, or 0. */
-  #oldEnough(): number {
+  #retentionCutoff(): number {
     const isOld = (sample: Sample | undefined) =>
       sample !== undefined && sample.tick + this.#options.retentionTicks <= this.#now;
     while (isOld(this.#samples[1])) this.#samples.shift();

@@ -6,12 +6,12 @@ import type { Applied, Machine } from '../../core/machine.ts';
 import type { MemberOptions } from '../options.ts';
 import { RevisionWaits } from '../revision-waits.ts';
 import { type CompactionEvents, Compactions } from './compactions.ts';
-import { HashChecks, type HashTaken } from './hash-checks.ts';
-import { HeldWrites } from './held-writes.ts';
+import { HashChecks, type HashResult } from './hash-checks.ts';
+import { DeferredWrites } from './held-writes.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
 
 /** Sweeping this many revisions takes well under a millisecond. */
-const sweptPerTurn = 100;
+const sweptPerIteration = 100;
 const watchProgressMs = 10_000;
 
 export interface BackgroundEvents extends CompactionEvents {
@@ -41,7 +41,7 @@ export class BackgroundTasks {
   readonly authListeners = new Set<() => void>();
   readonly #events: BackgroundEvents;
   readonly #options: MemberOptions;
-  readonly #held = new HeldWrites();
+  readonly #deferred = new DeferredWrites();
   readonly #hashes: HashChecks;
   readonly #progressTicks: number;
   /** Types of commands that are proposed but not applied yet; at most one of each. */
@@ -73,7 +73,7 @@ export class BackgroundTasks {
     this.compactions = new Compactions(options, events);
     this.#hashes = new HashChecks(
       { memberId: options.memberId, everyTicks: options.hashCheckTicks },
-      (command) => this.#once(command),
+      (command) => this.#proposeOnce(command),
     );
     this.#progressTicks = Math.ceil(watchProgressMs / options.tickMs);
   }
@@ -84,7 +84,7 @@ export class BackgroundTasks {
     this.leases.tick(leads);
     this.#hashes.tick(leads);
     this.sweeps.expire(++this.#tick);
-    this.#held.expire(this.#tick);
+    this.#deferred.expire(this.#tick);
     this.#events.disk.tick();
     this.#events.quota.update();
     const reason = this.#events.quota.reasonToStop(stateBytes);
@@ -109,10 +109,10 @@ export class BackgroundTasks {
       ? this.#decideForFullDisk(alarmed)
       : quota.decide({ stateBytes, alarmed });
     const { memberId } = disk.isFull ? this.#options : quota;
-    if (action === 'raise') this.#once({ type: 'raiseAlarm', memberId, alarm: 'nospace' });
+    if (action === 'raise') this.#proposeOnce({ type: 'raiseAlarm', memberId, alarm: 'nospace' });
     if (action !== 'clear') return;
     const own = raised.find(({ byHand }) => !byHand);
-    if (own !== undefined) this.#once({ type: 'clearAlarm', ...own });
+    if (own !== undefined) this.#proposeOnce({ type: 'clearAlarm', ...own });
   }
 
   /** One full disk must not stop writes while another member can lead. */
@@ -121,22 +121,22 @@ export class BackgroundTasks {
   }
 
   /** Calls `propose` for a client's write once there is disk space for it. */
-  admit<Reply>(needsRoom: boolean, propose: () => Promise<Reply>): Promise<Reply> {
+  admit<Reply>(needsSpace: boolean, propose: () => Promise<Reply>): Promise<Reply> {
     const run = (): Promise<Reply> =>
-      needsRoom && this.#isOutOfDisk
+      needsSpace && this.#isOutOfDisk
         ? Promise.reject(
             new TableError('no_space', `${errorTable.no_space.text}; the disk is nearly full`),
           )
         : propose();
-    if (this.#held.isEmpty && !(needsRoom && this.#awaitsRoom)) return run();
-    return this.#held.hold(this.#tick + this.#options.callTicks, run);
+    if (this.#deferred.isEmpty && !(needsSpace && this.#awaitsSpace)) return run();
+    return this.#deferred.hold(this.#tick + this.#options.callTicks, run);
   }
 
   get #isOutOfDisk(): boolean {
     return this.#events.disk.isFull && this.#events.machine().alarms.has('nospace');
   }
 
-  get #awaitsRoom(): boolean {
+  get #awaitsSpace(): boolean {
     const { disk } = this.#events;
     if (!disk.isExceeded || this.#isOutOfDisk) return false;
     // If the leader hasn't raised an alarm by now, it has enough space for the writes.
@@ -148,24 +148,24 @@ export class BackgroundTasks {
     const old = alarms.find(
       ({ memberId, byHand }) => !byHand && members.get(memberId) === undefined,
     );
-    if (old !== undefined) this.#once({ type: 'clearAlarm', ...old });
+    if (old !== undefined) this.#proposeOnce({ type: 'clearAlarm', ...old });
   }
 
   #raiseClusterVersion(): void {
     if (this.#events.machine().build.versions.highest <= this.#clusterVersion) return;
     const version = this.#events.highestForAll();
     if (version === undefined || version <= this.#clusterVersion) return;
-    this.#once({ type: 'raiseClusterVersion', version });
+    this.#proposeOnce({ type: 'raiseClusterVersion', version });
   }
 
   #beginHistory(): void {
     const { history, clusterVersion } = this.#events.machine();
     if (history.id !== '' || clusterVersion < historyVersion) return;
-    this.#once({ type: 'beginHistory' });
+    this.#proposeOnce({ type: 'beginHistory' });
   }
 
   /** Proposes a command unless one of the same type is in progress. The next tick repeats a failed proposal. */
-  #once(command: Command): void {
+  #proposeOnce(command: Command): void {
     if (this.#inProgress.has(command.type)) return;
     this.#inProgress.add(command.type);
     this.#events.propose(command, () => this.#inProgress.delete(command.type));
@@ -223,8 +223,8 @@ export class BackgroundTasks {
     // The alarm table creates a new array for each change.
     if (alarms === before) return;
     this.#alarms = alarms;
-    for (const alarm of alarms) if (!has(before, alarm)) this.#events.reports.alarmRaised(alarm);
-    for (const alarm of before) if (!has(alarms, alarm)) this.#events.reports.alarmCleared(alarm);
+    for (const alarm of alarms) if (!hasAlarm(before, alarm)) this.#events.reports.alarmRaised(alarm);
+    for (const alarm of before) if (!hasAlarm(alarms, alarm)) this.#events.reports.alarmCleared(alarm);
   }
 
   replaceMachine(machine: Machine): void {
@@ -240,13 +240,13 @@ export class BackgroundTasks {
   /** Does one slice of the long-running work. Returns true if work remains. */
   step(): boolean {
     const { store } = this.#events.machine();
-    if (store.hasGarbage) store.sweep(sweptPerTurn);
+    if (store.hasGarbage) store.sweep(sweptPerIteration);
     this.sweeps.reached(store.sweptRevision);
     if (this.#sweeping && store.sweptRevision >= this.#compactRevision) {
       this.#sweeping = false;
       this.#events.reports.compacted(this.#compactRevision);
     }
-    if (!this.#held.isEmpty && !this.#awaitsRoom) this.#held.release();
+    if (!this.#deferred.isEmpty && !this.#awaitsSpace) this.#deferred.release();
     const counting = this.leases.step();
     return this.#hashes.step() || counting || store.hasGarbage;
   }
@@ -257,7 +257,7 @@ export class BackgroundTasks {
   }
 
   /** Hashes the current state in slices. Calls back with undefined if a snapshot replaces the state meanwhile. */
-  hash(appliedIndex: number, done: (taken: HashTaken | undefined) => void): void {
+  hash(appliedIndex: number, done: (taken: HashResult | undefined) => void): void {
     this.#hashes.hash(appliedIndex, this.#events.machine(), done);
   }
 
@@ -286,11 +286,11 @@ export class BackgroundTasks {
 
   close(): void {
     this.#hashes.stop();
-    this.#held.release();
+    this.#deferred.release();
     this.sweeps.failAll('server_stopped');
   }
 }
 
-function has(alarms: readonly Alarm[], { memberId, alarm }: Alarm): boolean {
+function hasAlarm(alarms: readonly Alarm[], { memberId, alarm }: Alarm): boolean {
   return alarms.some((other) => other.memberId === memberId && other.alarm === alarm);
 }

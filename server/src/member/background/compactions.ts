@@ -39,7 +39,7 @@ export class Compactions {
   /** The revision at which the store should be compacted. */
   #target = 0;
   /** Whether the current compaction discards history early, and whether that has been reported. */
-  #earliness: 'onTime' | 'early' | 'reported' = 'onTime';
+  #timing: 'onTime' | 'early' | 'reported' = 'onTime';
   #isProposed = false;
   #expiredAt = 0;
 
@@ -53,14 +53,14 @@ export class Compactions {
    * Bytes that live keys leave free in a majority's quotas and disks. History may use half, and the
    * archive half of that.
    */
-  get #roomBytes(): number {
-    return Math.min(this.#quotaRoomBytes, this.#events.disk.roomBytes);
+  get #headroom(): number {
+    return Math.min(this.#quotaHeadroom, this.#events.disk.roomBytes);
   }
 
   /**
    * Infinity if keys and leases alone fill the quota, because discarding history would not help.
    */
-  get #quotaRoomBytes(): number {
+  get #quotaHeadroom(): number {
     const { store, leases } = this.#events.machine();
     const bytes = this.#events.quota.historyBytes - store.liveBytes - leases.bytes;
     return bytes > 0 ? bytes : Infinity;
@@ -70,7 +70,7 @@ export class Compactions {
    * Followers propose compactions only if the leader can't tell that a majority is low on disk
    * space.
    */
-  get #proposes(): boolean {
+  get #mayPropose(): boolean {
     if (this.#events.leads()) return true;
     if (!this.#events.disk.isUnknownToLeader) return false;
     const { store, archive } = this.#events.machine();
@@ -80,17 +80,17 @@ export class Compactions {
 
   tick(): void {
     const { store, archive } = this.#events.machine();
-    const bytesMax = this.#roomBytes / 2 - Math.min(archive.bytes, this.#roomBytes / 4);
+    const bytesMax = this.#headroom / 2 - Math.min(archive.bytes, this.#headroom / 4);
     const due = this.#schedule.tick({
       revision: store.revision,
       compactRevision: store.compactRevision,
       sweptRevision: store.sweptRevision,
       historyBytes: store.stateBytes - store.liveBytes,
       // Otherwise the schedule would wait for a compaction that nobody has proposed.
-      historyBytesMax: this.#proposes ? bytesMax : Infinity,
+      historyBytesMax: this.#mayPropose ? bytesMax : Infinity,
     });
-    this.#target = this.#proposes ? Math.max(this.#target, due ?? 0) : 0;
-    if (due !== undefined && this.#schedule.isEarly(due)) this.#earliness = 'early';
+    this.#target = this.#mayPropose ? Math.max(this.#target, due ?? 0) : 0;
+    if (due !== undefined && this.#schedule.isEarly(due)) this.#timing = 'early';
     this.#proposeNext(0);
     this.#expire();
   }
@@ -121,7 +121,7 @@ export class Compactions {
   }
 
   get #bytesMax(): number {
-    return Math.min(this.#options.archiveBytes, Math.floor(this.#roomBytes / 4));
+    return Math.min(this.#options.archiveBytes, Math.floor(this.#headroom / 4));
   }
 
   /**
@@ -132,13 +132,13 @@ export class Compactions {
     if (this.#isProposed) return;
     const command = this.#command(stepsMin + 2 * written);
     if (command === undefined) {
-      this.#earliness = 'onTime';
+      this.#timing = 'onTime';
       return;
     }
     const { store, archive } = this.#events.machine();
     const isCut = archive.exceeds(this.#bytesMax) && !archive.exceeds(this.#options.archiveBytes);
-    if (isCut && this.#earliness === 'onTime') this.#earliness = 'early';
-    const shortage = this.#earliness === 'early' ? this.#shortage : undefined;
+    if (isCut && this.#timing === 'onTime') this.#timing = 'early';
+    const shortage = this.#timing === 'early' ? this.#shortage : undefined;
     const [events, bytes] = [store.events.length, store.stateBytes];
     const added = (): number =>
       store.events.length -
@@ -155,19 +155,19 @@ export class Compactions {
   }
 
   get #shortage(): Shortage {
-    const of = this.#events.disk.roomBytes < this.#quotaRoomBytes ? 'disk' : 'quota';
+    const of = this.#events.disk.roomBytes < this.#quotaHeadroom ? 'disk' : 'quota';
     const memberIds = smallestMajority(this.#events[of].limits).map(({ memberId }) => memberId);
     return { of, memberIds };
   }
 
   #report(shortage: Shortage): void {
-    this.#earliness = 'reported';
+    this.#timing = 'reported';
     this.discards.add(shortage, this.#events.seconds());
     this.#events.reports.historyDiscarded(shortage);
   }
 
   #command(stepsMax: number): Command | undefined {
-    if (!this.#proposes) return undefined;
+    if (!this.#mayPropose) return undefined;
     const { store, archive } = this.#events.machine();
     const isDue = this.#target > store.compactRevision || archive.exceeds(this.#bytesMax);
     return isDue ? this.commandFor(this.#target, stepsMax) : undefined;

@@ -1,14 +1,14 @@
 import type { MemberId } from '@lockstep/client/protocol';
 import type { Machine } from '../../core/machine.ts';
 import type { Raft } from '../../core/raft/raft.ts';
-import type { DiskRoom } from '../../storage/disk-room.ts';
+import type { DiskCapacity } from '../../storage/disk-room.ts';
 import type { SnapshotFiles } from '../../storage/snapshots/snapshot-files.ts';
 import type { Wal } from '../../storage/wal/wal.ts';
 import type { MemberOptions } from '../options.ts';
 import type { Links } from '../peers/links.ts';
 import type { Snapshots } from '../snapshots/snapshots.ts';
 import { type Limit, majorityBytes } from './majority.ts';
-import { clearedAt, mebibytes } from './quota.ts';
+import { clearThreshold, mebibytes } from './quota.ts';
 
 export interface DiskSpaceHost {
   readonly options: Pick<MemberOptions, 'autoCompaction' | 'memberId' | 'tickMs'>;
@@ -36,9 +36,9 @@ const measureMs = 5_000;
 /** A file system may report the space of a deleted file late. */
 const fullAfterTicks = 3;
 /** By this long after startup, a member has heard from every running peer. */
-const meetingMs = 60_000;
+const startupGraceMs = 60_000;
 /** Peers are notified immediately when the disk's limit changes by this fraction. */
-const toldPart = 1 / 16;
+const announceThreshold = 1 / 16;
 
 /**
  * How to free disk space: delete the files that the newest snapshot covers, or save a new snapshot.
@@ -54,12 +54,12 @@ export class DiskSpace {
   readonly #host: DiskSpaceHost;
   readonly #files: SnapshotFiles;
   readonly #saveSnapshot: () => void;
-  #room: DiskRoom;
+  #capacity: DiskCapacity;
   #measuredAtLogBytes = 0;
   #ticks = 0;
   #ticksSinceMeasured = 0;
   #fullTicks = 0;
-  #toldBytes = Infinity;
+  #announcedBytes = Infinity;
   #isRemoving = false;
   #wasWorking = false;
   #isLogWaiting = false;
@@ -68,16 +68,16 @@ export class DiskSpace {
     this.#host = host;
     this.#files = files;
     this.#saveSnapshot = saveSnapshot;
-    this.#room = host.wal.measureRoom();
+    this.#capacity = host.wal.measureRoom();
     host.wal.waitsForRoom = () => {
       this.#measure();
-      this.#isLogWaiting = !this.#leaves(segmentsLeft.logWaits) && this.#remedy() !== 'none';
+      this.#isLogWaiting = !this.#fitsSegments(segmentsLeft.logWaits) && this.#remedy() !== 'none';
       return this.#isLogWaiting;
     };
   }
 
   get freeBytes(): number {
-    return this.#room.freeBytes;
+    return this.#capacity.freeBytes;
   }
 
   /** True if compaction could not free enough space. */
@@ -112,7 +112,7 @@ export class DiskSpace {
     const { options, links } = this.#host;
     const peer = links.peer(memberId);
     const isUnknown = peer !== undefined && !peer.isUp && peer.diskBytes === undefined;
-    return isUnknown && this.#ticks * options.tickMs >= meetingMs;
+    return isUnknown && this.#ticks * options.tickMs >= startupGraceMs;
   }
 
   /**
@@ -141,7 +141,7 @@ export class DiskSpace {
 
   /** Returns true unless that member may consider its own disk full. */
   hasRoom(memberId: MemberId): boolean {
-    return this.#lastingBytes < clearedAt * this.#limitOf(memberId);
+    return this.#liveBytes < clearThreshold * this.#limitOf(memberId);
   }
 
   /**
@@ -149,7 +149,7 @@ export class DiskSpace {
    * nothing is left, because discarding history doesn't help disks that are full without it.
    */
   get roomBytes(): number {
-    const bytes = majorityBytes(this.limits) - this.#lastingBytes;
+    const bytes = majorityBytes(this.limits) - this.#liveBytes;
     if (bytes <= 0) return Infinity;
     return Math.max(0, bytes - 2 * this.#host.machine.store.repeatedKeyBytes);
   }
@@ -160,7 +160,7 @@ export class DiskSpace {
   }
 
   get fitsSnapshot(): boolean {
-    return this.#leaves(segmentsLeft.full);
+    return this.#fitsSegments(segmentsLeft.full);
   }
 
   problems(nameOf: (memberId: MemberId) => string): string[] {
@@ -187,25 +187,25 @@ export class DiskSpace {
     this.#ticks++;
     const isDue = ++this.#ticksSinceMeasured * this.#host.options.tickMs >= measureMs;
     if (isDue || this.#fullTicks > 0) this.#measure();
-    const part = this.isFull ? clearedAt : 1;
-    this.#fullTicks = this.#lastingBytes >= part * this.snapshotBytesMax ? this.#fullTicks + 1 : 0;
-    this.#tellChange();
+    const part = this.isFull ? clearThreshold : 1;
+    this.#fullTicks = this.#liveBytes >= part * this.snapshotBytesMax ? this.#fullTicks + 1 : 0;
+    this.#announceChange();
   }
 
-  #tellChange(): void {
+  #announceChange(): void {
     const bytes = Math.max(0, this.snapshotBytesMax);
-    const [less, more] = [Math.min(bytes, this.#toldBytes), Math.max(bytes, this.#toldBytes)];
-    if (less >= (1 - toldPart) * more) return;
-    this.#toldBytes = bytes;
+    const [less, more] = [Math.min(bytes, this.#announcedBytes), Math.max(bytes, this.#announcedBytes)];
+    if (less >= (1 - announceThreshold) * more) return;
+    this.#announcedBytes = bytes;
     this.#host.links.announce();
   }
 
   /** Must be called only between two commands. */
   step(): void {
     const { wal } = this.#host;
-    const hasGrown = wal.appendedBytes - this.#measuredAtLogBytes >= this.#room.segmentBytes / 4;
+    const hasGrown = wal.appendedBytes - this.#measuredAtLogBytes >= this.#capacity.segmentBytes / 4;
     if (hasGrown || this.#wasWorking !== this.#isWorking) this.#measure();
-    const remedy = this.#leaves(segmentsLeft.reclaim) ? 'none' : this.#remedy();
+    const remedy = this.#fitsSegments(segmentsLeft.reclaim) ? 'none' : this.#remedy();
     if (remedy === 'removeOlder') this.#removeOlder();
     if (remedy === 'saveSnapshot') this.#saveSnapshot();
     this.#wasWorking = this.#isWorking;
@@ -227,23 +227,23 @@ export class DiskSpace {
   }
 
   get snapshotBytesMax(): number {
-    const { freeBytes, totalBytes, segmentBytes } = this.#room;
+    const { freeBytes, totalBytes, segmentBytes } = this.#capacity;
     const isStuck = !this.fitsSnapshot && this.#remedy() === 'none';
     const fitting = isStuck ? freeBytes - segmentsLeft.full * segmentBytes : Infinity;
     return Math.min(totalBytes / snapshotsPerDisk, fitting);
   }
 
   /** The part of a snapshot that no automatic compaction removes. */
-  get #lastingBytes(): number {
+  get #liveBytes(): number {
     const { machine, options } = this.#host;
     if (options.autoCompaction.mode === 'off') return this.#snapshotBytes - machine.archive.bytes;
     return machine.store.liveBytes + machine.leases.bytes - this.#memoryOnlyBytes;
   }
 
   /** Returns whether this many segments fit beside the unwritten part of the next snapshot. */
-  #leaves(segments: number): boolean {
+  #fitsSegments(segments: number): boolean {
     const rest = Math.max(0, this.#snapshotBytes - this.#host.snapshots.writtenBytes);
-    return this.#room.freeBytes - rest >= segments * this.#room.segmentBytes;
+    return this.#capacity.freeBytes - rest >= segments * this.#capacity.segmentBytes;
   }
 
   #remedy(): Remedy {
@@ -253,7 +253,7 @@ export class DiskSpace {
     if (this.#files.holdsBefore(newestIndex) || wal.releasable(newestIndex) > 0)
       return 'removeOlder';
     if (this.#isWorking) return 'inProgress';
-    const hasShrunk = snapshots.lastBytes > 2 * this.#snapshotBytes + this.#room.segmentBytes;
+    const hasShrunk = snapshots.lastBytes > 2 * this.#snapshotBytes + this.#capacity.segmentBytes;
     const helps = appliedIndex > newestIndex && (hasShrunk || wal.releasable(appliedIndex) > 0);
     return helps && this.fitsSnapshot ? 'saveSnapshot' : 'none';
   }
@@ -272,7 +272,7 @@ export class DiskSpace {
   }
 
   #measure(): void {
-    this.#room = this.#host.wal.measureRoom();
+    this.#capacity = this.#host.wal.measureRoom();
     this.#measuredAtLogBytes = this.#host.wal.appendedBytes;
     this.#ticksSinceMeasured = 0;
   }

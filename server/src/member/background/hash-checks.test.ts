@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { Command } from '../../core/commands/command.ts';
 import { encodeCommand } from '../../core/commands/command-codec.ts';
 import { Machine } from '../../core/machine.ts';
-import { HashChecks, type HashTaken } from './hash-checks.ts';
+import { HashChecks, type HashResult } from './hash-checks.ts';
 
 function rig() {
   const machine = new Machine();
@@ -51,7 +51,7 @@ test('a hash check covers the state at its entry when writes follow', () => {
 test('a requested hash is not reported, and is undefined when a snapshot replaces the state', () => {
   const { machine, checks, proposed, put } = rig();
   put('1');
-  const taken: (HashTaken | undefined)[] = [];
+  const taken: (HashResult | undefined)[] = [];
   checks.hash(3, machine, (hash) => taken.push(hash));
   while (checks.step());
   checks.hash(3, machine, (hash) => taken.push(hash));

@@ -3,16 +3,16 @@ import type { Command } from '../../core/commands/command.ts';
 import type { Machine } from '../../core/machine.ts';
 import type { MachineImage } from '../../core/machine-image.ts';
 
-export interface HashTaken {
+export interface HashResult {
   readonly hash: number;
   readonly appliedIndex: number;
   readonly compactRevision: number;
 }
 
-interface Hashing {
+interface HashJob {
   /** Log index of the hash check; 0 if an operator requested the hash. */
   readonly check: number;
-  readonly at: Omit<HashTaken, 'hash'>;
+  readonly at: Omit<HashResult, 'hash'>;
   readonly image: MachineImage;
   readonly chunks: Iterator<Uint8Array>;
   hash: number;
@@ -28,8 +28,8 @@ export class HashChecks {
   readonly #memberId: string;
   readonly #everyTicks: number;
   #ticks = 0;
-  #hashing: Hashing | undefined;
-  readonly #callers: ((taken: HashTaken | undefined) => void)[] = [];
+  #hashing: HashJob | undefined;
+  readonly #callers: ((taken: HashResult | undefined) => void)[] = [];
 
   constructor(
     options: { memberId: string; everyTicks: number },
@@ -58,7 +58,7 @@ export class HashChecks {
    * Hashes the current state; concurrent calls share the result. Calls back with undefined if the state is
    * replaced.
    */
-  hash(appliedIndex: number, machine: Machine, done: (taken: HashTaken | undefined) => void): void {
+  hash(appliedIndex: number, machine: Machine, done: (taken: HashResult | undefined) => void): void {
     this.#callers.push(done);
     if (this.#hashing !== undefined) return;
     const image = machine.image();

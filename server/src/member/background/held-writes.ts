@@ -1,8 +1,8 @@
 import { TableError } from '@lockstep/client/protocol';
 
-const heldMax = 256;
+const deferredMax = 256;
 
-interface Held {
+interface DeferredWrite {
   readonly deadlineTick: number;
   readonly go: () => void;
   readonly refuse: (error: TableError) => void;
@@ -12,29 +12,29 @@ interface Held {
  * Queues writes while a compaction frees disk space. If they were rejected instead, client retries
  * would slow the compaction down.
  */
-export class HeldWrites {
-  readonly #held: Held[] = [];
+export class DeferredWrites {
+  readonly #queue: DeferredWrite[] = [];
 
   get isEmpty(): boolean {
-    return this.#held.length === 0;
+    return this.#queue.length === 0;
   }
 
   hold<Reply>(deadlineTick: number, write: () => Promise<Reply>): Promise<Reply> {
     return new Promise((resolve, refuse) => {
-      if (this.#held.length >= heldMax) refuse(busy());
-      else this.#held.push({ deadlineTick, go: () => resolve(write()), refuse });
+      if (this.#queue.length >= deferredMax) refuse(busyError());
+      else this.#queue.push({ deadlineTick, go: () => resolve(write()), refuse });
     });
   }
 
   release(): void {
-    for (const { go } of this.#held.splice(0)) go();
+    for (const { go } of this.#queue.splice(0)) go();
   }
 
   expire(tick: number): void {
-    while ((this.#held[0]?.deadlineTick ?? Infinity) <= tick) this.#held.shift()?.refuse(busy());
+    while ((this.#queue[0]?.deadlineTick ?? Infinity) <= tick) this.#queue.shift()?.refuse(busyError());
   }
 }
 
-function busy(): TableError {
+function busyError(): TableError {
   return new TableError('too_many_requests', 'the member is reclaiming disk space; try again');
 }

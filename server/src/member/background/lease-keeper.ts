@@ -7,7 +7,7 @@ import type { Outcome } from '../proposals.ts';
 type Propose = (command: Command, done: (outcome: Outcome) => void) => void;
 
 /** Called with the new TTL in seconds, or 0 if the lease does not exist. */
-export type Renewed = (error: ErrorCode | undefined, ttl: number, at: Outcome | undefined) => void;
+export type RenewCallback = (error: ErrorCode | undefined, ttl: number, at: Outcome | undefined) => void;
 
 /** These limit how long an expiry entry delays other requests. */
 const expiredPerEntry = 256;
@@ -35,7 +35,7 @@ export class LeaseKeeper {
   /** Each step starts the countdown for one existing lease. */
   #starting: Iterator<void>;
   /** Renewals for the next log entry, by lease. */
-  #next = new Map<LeaseId, Renewed[]>();
+  #next = new Map<LeaseId, RenewCallback[]>();
   #waiting = 0;
   #sentThisTick = false;
   #expiring = false;
@@ -69,7 +69,7 @@ export class LeaseKeeper {
     return this.#clock.remainingSeconds(id) ?? this.#table.secondsLeft(id);
   }
 
-  renew(id: LeaseId, done: Renewed): void {
+  renew(id: LeaseId, done: RenewCallback): void {
     if (this.#waiting >= renewalsWaitingMax) return done('too_many_requests', 0, undefined);
     this.#waiting++;
     const others = this.#next.get(id);
@@ -126,7 +126,7 @@ export class LeaseKeeper {
   }
 }
 
-function settle(outcome: Outcome, at: number, done: Renewed): void {
+function settle(outcome: Outcome, at: number, done: RenewCallback): void {
   if (!outcome.ok) return done(outcome.code, 0, outcome);
   const { reply } = outcome;
   if (reply.type !== 'leaseRenew') return done('internal', 0, outcome);

@@ -18,33 +18,33 @@ export interface QuotaState {
 }
 
 /** The alarm is cleared below the quota, so that it does not toggle with every write. */
-export const clearedAt = 0.9;
-const warnedAt = 0.8;
+export const clearThreshold = 0.9;
+const warnThreshold = 0.8;
 /**
  * The share of the quota that one user's leases may take, since even a user without write
  * permission can create them.
  */
-const leasesOfUserMax = 0.25;
+const userLeaseShareMax = 0.25;
 
 /** The limit of the state: the largest quota that a majority of the voters has. */
 export class Quota {
   readonly #host: QuotaHost;
   #limits: readonly Limit[];
-  #applied: Limit;
+  #effective: Limit;
 
   constructor(host: QuotaHost) {
     this.#host = host;
-    this.#applied = { memberId: host.options.memberId, bytes: host.options.quotaBytes };
-    this.#limits = [this.#applied];
+    this.#effective = { memberId: host.options.memberId, bytes: host.options.quotaBytes };
+    this.#limits = [this.#effective];
   }
 
   get bytes(): number {
-    return this.#applied.bytes;
+    return this.#effective.bytes;
   }
 
   /** The member whose quota applies. */
   get memberId(): MemberId {
-    return this.#applied.memberId;
+    return this.#effective.memberId;
   }
 
   /** The quotas of the voters. */
@@ -74,7 +74,7 @@ export class Quota {
     const largest = Math.max(...known.map(({ bytes }) => bytes));
     this.#limits = reported.map((one) => ({ ...one, bytes: Math.min(one.bytes, largest) }));
     const applied = quorumBytes(this.#limits);
-    this.#applied = known.find(({ bytes }) => bytes === applied) ?? own;
+    this.#effective = known.find(({ bytes }) => bytes === applied) ?? own;
   }
 
   #reportedBy(memberId: MemberId): number {
@@ -84,7 +84,7 @@ export class Quota {
   /** Returns the alarm change to propose. The leader repeats the proposal until it is applied. */
   decide({ stateBytes, alarmed }: QuotaState): 'raise' | 'clear' | undefined {
     if (!alarmed) return stateBytes >= this.bytes ? 'raise' : undefined;
-    return stateBytes <= clearedAt * this.bytes ? 'clear' : undefined;
+    return stateBytes <= clearThreshold * this.bytes ? 'clear' : undefined;
   }
 
   /** Returns true if the state is within the cluster's quota but exceeds the learner's. */
@@ -102,7 +102,7 @@ export class Quota {
           `uses ${mebibytes(stateBytes)} MiB and the member's quota is ` +
           `${mebibytes(this.#reportedBy(id))} MiB; restart it with more memory or a higher quota`,
       );
-    if (stateBytes < warnedAt * this.bytes) return [...this.#ownProblems(stateBytes), ...learners];
+    if (stateBytes < warnThreshold * this.bytes) return [...this.#ownProblems(stateBytes), ...learners];
     return [this.#warning(stateBytes, nameOf(this.memberId)), ...learners];
   }
 
@@ -140,13 +140,13 @@ export class Quota {
    * Returns true if a proposal must be rejected immediately. The alarm takes effect only once
    * applied, and until then in-flight proposals could exceed the quota.
    */
-  refuses(needsRoom: boolean, stateBytes: number): boolean {
-    return needsRoom && stateBytes >= this.bytes;
+  refuses(needsSpace: boolean, stateBytes: number): boolean {
+    return needsSpace && stateBytes >= this.bytes;
   }
 
   /** Returns a message if the leases of a user take so much memory that the user may not grant more. */
   leaseRefusal(leases: Pick<LeaseTable, 'bytesOf'>, user = ''): string | undefined {
-    const most = leasesOfUserMax * this.bytes;
+    const most = userLeaseShareMax * this.bytes;
     if (user === '' || leases.bytesOf(user) < most) return undefined;
     return `${errorTable.no_space.text}; user ${user} has reached the per-user limit of ${mebibytes(most)} MiB for leases. Revoke some leases`;
   }

@@ -61,8 +61,8 @@ export class StepDown {
     const canLead = (id: MemberId): boolean =>
       links.isUp(id) && matchOf(id) >= this.#committed && !machine.alarms.hasFor(id, 'corrupt');
     const all = raft.membership.voters.filter(canLead).sort((a, b) => matchOf(b) - matchOf(a));
-    const withRoom = all.filter((id) => disk.hasRoom(id));
-    return withRoom.length === 0 && isBroken ? all : withRoom;
+    const withSpace = all.filter((id) => disk.hasRoom(id));
+    return withSpace.length === 0 && isBroken ? all : withSpace;
   }
 
   #transfer(successors: readonly MemberId[]): void {

@@ -24,17 +24,17 @@ export type ChangeOutcome =
     }
   | { readonly ok: false; readonly code: ErrorCode };
 
-export function requestText(request: ChangeRequest): string {
+export function encodeRequest(request: ChangeRequest): string {
   return JSON.stringify(request);
 }
 
 /** @throws DecodeError if the request has no valid format. */
-export function requestFrom(text: string): ChangeRequest {
+export function decodeRequest(text: string): ChangeRequest {
   const { action, peerAddress = '', memberId = '', learner = false } = fieldsOf(text);
-  if (typeof peerAddress !== 'string' || typeof memberId !== 'string') throw noChange();
+  if (typeof peerAddress !== 'string' || typeof memberId !== 'string') throw unknownChangeError();
   switch (action) {
     case 'add':
-      if (typeof learner !== 'boolean') throw noChange();
+      if (typeof learner !== 'boolean') throw unknownChangeError();
       return { action, peerAddress, learner };
     case 'remove':
     case 'promote':
@@ -43,19 +43,19 @@ export function requestFrom(text: string): ChangeRequest {
     case 'replace':
       return { action, memberId, peerAddress };
     default:
-      throw noChange();
+      throw unknownChangeError();
   }
 }
 
-export function outcomeText(outcome: ChangeOutcome): string {
+export function encodeOutcome(outcome: ChangeOutcome): string {
   return JSON.stringify(outcome);
 }
 
 /** @throws DecodeError if the outcome has no valid format. */
-export function outcomeFrom(text: string): ChangeOutcome {
+export function decodeOutcome(text: string): ChangeOutcome {
   const { ok, code, memberId, members } = fieldsOf(text);
   if (ok !== true) return { ok: false, code: isErrorCode(code) ? code : 'internal' };
-  if (typeof memberId !== 'string' || !Array.isArray(members)) throw noChange();
+  if (typeof memberId !== 'string' || !Array.isArray(members)) throw unknownChangeError();
   return { ok, memberId, members: members.map(infoFrom) };
 }
 
@@ -77,7 +77,7 @@ function fieldsOf(text: string): Record<string, unknown> {
   try {
     return recordOf(JSON.parse(text));
   } catch {
-    throw noChange();
+    throw unknownChangeError();
   }
 }
 
@@ -85,7 +85,7 @@ function recordOf(value: unknown): Record<string, unknown> {
   return typeof value === 'object' && value !== null ? { ...value } : {};
 }
 
-function noChange(): DecodeError {
+function unknownChangeError(): DecodeError {
   return new DecodeError(
     'unknown membership request or outcome, sent by a different version of Lockstep',
   );

@@ -48,19 +48,19 @@ export type Decision =
 export function decide(view: ClusterView, request: ChangeRequest): Decision {
   switch (request.action) {
     case 'add':
-      return addition(view, request);
+      return decideAdd(view, request);
     case 'remove':
-      return removal(view, request.memberId);
+      return decideRemove(view, request.memberId);
     case 'update':
-      return move(view, request);
+      return decideMove(view, request);
     case 'promote':
       return promotionOf(view, request.memberId);
     case 'replace':
-      return replacement(view, request);
+      return decideReplace(view, request);
   }
 }
 
-function addition(
+function decideAdd(
   view: ClusterView,
   { peerAddress, learner }: { readonly peerAddress: string; readonly learner: boolean },
 ): Decision {
@@ -73,13 +73,13 @@ function addition(
     return { refused: 'not_enough_started_members' };
   }
   if (!voters.every((id) => view.isUp(id))) return { refused: 'unhealthy_cluster' };
-  if (isTaken(view, peerAddress)) return { refused: 'peer_address_exists' };
+  if (isAddressTaken(view, peerAddress)) return { refused: 'peer_address_exists' };
   if (learner && waitingLearners(view) >= learnersMax) return { refused: 'too_many_learners' };
   if (!learner && view.clusterVersion < promotionsSince) return { refused: 'cluster_too_old' };
   return { add: { peerAddress, promotion: learner ? undefined : { replaces: '' } } };
 }
 
-function removal(view: ClusterView, memberId: MemberId): Decision {
+function decideRemove(view: ClusterView, memberId: MemberId): Decision {
   if (recordOf(view, memberId) === undefined) return { refused: 'member_not_found' };
   const change = [{ action: 'remove', member: memberId }] as const;
   const { voters } = view.membership;
@@ -92,13 +92,13 @@ function removal(view: ClusterView, memberId: MemberId): Decision {
   return keepsQuorum(voters, change, view.isUp) ? { change } : { refused: 'unhealthy_cluster' };
 }
 
-function move(
+function decideMove(
   view: ClusterView,
   { memberId, peerAddress }: { readonly memberId: MemberId; readonly peerAddress: string },
 ): Decision {
   const record = recordOf(view, memberId);
   if (record === undefined) return { refused: 'member_not_found' };
-  if (isTaken(view, peerAddress, memberId)) return { refused: 'peer_address_exists' };
+  if (isAddressTaken(view, peerAddress, memberId)) return { refused: 'peer_address_exists' };
   return { move: { ...record, peerAddress } };
 }
 
@@ -135,7 +135,7 @@ export function keepsQuorum(
   return [...after].filter(works).length >= quorumOf(after.size);
 }
 
-function replacement(
+function decideReplace(
   view: ClusterView,
   { memberId, peerAddress }: { readonly memberId: MemberId; readonly peerAddress: string },
 ): Decision {
@@ -143,7 +143,7 @@ function replacement(
   if (old === undefined) return { refused: 'member_not_found' };
   // The new member may reuse the address of an unreachable old member.
   const leaves = view.isUp(memberId) ? '' : memberId;
-  if (isTaken(view, peerAddress, leaves)) return { refused: 'peer_address_exists' };
+  if (isAddressTaken(view, peerAddress, leaves)) return { refused: 'peer_address_exists' };
   if (view.members.some(({ promotion }) => promotion?.replaces === memberId)) {
     return { refused: 'too_many_learners' };
   }
@@ -177,7 +177,7 @@ function isStarted(view: ClusterView, memberId: MemberId): boolean {
   return recordOf(view, memberId)?.name !== '';
 }
 
-function isTaken({ members }: ClusterView, address: string, except: MemberId = ''): boolean {
+function isAddressTaken({ members }: ClusterView, address: string, except: MemberId = ''): boolean {
   return members.some(
     ({ memberId, peerAddress }) => peerAddress === address && memberId !== except,
   );

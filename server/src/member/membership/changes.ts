@@ -3,7 +3,7 @@ import { promotionsSince } from '../../core/cluster/cluster-version.ts';
 import type { MemberRecord, MemberTable } from '../../core/cluster/member-table.ts';
 import { isVoter, type MemberChange } from '../../core/raft/membership.ts';
 import { type Membership, noMember } from '../../core/raft/types.ts';
-import { type ChangeOutcome, type ChangeRequest, requestText } from './change-request.ts';
+import { type ChangeOutcome, type ChangeRequest, encodeRequest } from './change-request.ts';
 import { type Addition, type ClusterView, decide, keepsQuorum } from './change-rules.ts';
 import { addedMemberIdOf } from './cluster-identity.ts';
 import { highestForAll } from './cluster-upgrade.ts';
@@ -13,7 +13,7 @@ const waitingMax = 64;
 /** The first cluster version in which all members can decode forwarded requests. */
 const forwardableSince = 2;
 
-interface Waiting {
+interface PendingChange {
   readonly number: number;
   readonly request: ChangeRequest;
   readonly deadlineTick: number;
@@ -30,7 +30,7 @@ interface Waiting {
 
 /** The change that is proposed but not applied yet; one at a time. */
 interface ChangeInProgress {
-  readonly waiting: Waiting;
+  readonly waiting: PendingChange;
   readonly memberId: MemberId;
   /** The proposed log entry; undefined for a command, whose outcome `propose` reports. */
   readonly entry: { readonly index: number; readonly term: number } | undefined;
@@ -46,7 +46,7 @@ interface ChangeInProgress {
 export class MembershipChanges {
   readonly #host: MembershipContext;
   readonly #view: () => ClusterView;
-  #waiting: Waiting[] = [];
+  #waiting: PendingChange[] = [];
   #inProgress: ChangeInProgress | undefined;
   #tick = 0;
   #lastNumber = 0;
@@ -111,10 +111,10 @@ export class MembershipChanges {
   }
 
   /** Proposes or refuses the change. Returns false if the request has to wait. */
-  #begin(waiting: Waiting): boolean {
+  #begin(waiting: PendingChange): boolean {
     const { request } = waiting;
     const decision = decide(this.#view(), request);
-    if ('refused' in decision && this.#isEarly(decision.refused)) return false;
+    if ('refused' in decision && this.#isUpgradePending(decision.refused)) return false;
     if ('refused' in decision) this.#settle(waiting, failed(decision.refused));
     else if ('move' in decision) this.#move(waiting, decision.move);
     else if ('add' in decision) this.#add(waiting, decision.add);
@@ -130,7 +130,7 @@ export class MembershipChanges {
   /**
    * The link to a hung member stays up for several seconds, so only a reply shows that it is alive.
    */
-  #hasQuorumAnswered({ pinged }: Waiting, change: readonly MemberChange[]): boolean {
+  #hasQuorumAnswered({ pinged }: PendingChange, change: readonly MemberChange[]): boolean {
     const { links, options, raft } = this.#host;
     const answered = new Set([options.memberId]);
     for (const { peer } of links.up()) {
@@ -144,13 +144,13 @@ export class MembershipChanges {
   }
 
   /** A new cluster starts at the lowest version. The entry that raises the version may not be applied yet. */
-  #isEarly(refused: ErrorCode): boolean {
+  #isUpgradePending(refused: ErrorCode): boolean {
     if (refused !== 'cluster_too_old') return false;
     const { raft, machine, links } = this.#host;
     return (highestForAll(raft, machine.build, links.up()) ?? 0) >= promotionsSince;
   }
 
-  #move(waiting: Waiting, { promotion: _, ...record }: MemberRecord): void {
+  #move(waiting: PendingChange, { promotion: _, ...record }: MemberRecord): void {
     this.#take(waiting, { memberId: record.memberId, entry: undefined });
     this.#host.propose({ type: 'register', ...record }, (outcome) => {
       if (this.#inProgress?.waiting !== waiting) return;
@@ -160,7 +160,7 @@ export class MembershipChanges {
     });
   }
 
-  #add(waiting: Waiting, { peerAddress, promotion, instead }: Addition): void {
+  #add(waiting: PendingChange, { peerAddress, promotion, instead }: Addition): void {
     const { raft, options, machine } = this.#host;
     const memberId = addedMemberIdOf(options.clusterId, raft.lastIndex + 1);
     if (machine.members.get(memberId) !== undefined) {
@@ -177,7 +177,7 @@ export class MembershipChanges {
    * Before its own removal, a leader transfers its leadership if possible, so that the cluster does not wait
    * for an election.
    */
-  #transferBeforeRemoval(waiting: Waiting, changes: readonly MemberChange[]): boolean {
+  #transferBeforeRemoval(waiting: PendingChange, changes: readonly MemberChange[]): boolean {
     const { self } = this.#view();
     const isRemoved = changes.some(({ action, member }) => action === 'remove' && member === self);
     if (!isRemoved || waiting.triedTransfer) return false;
@@ -186,7 +186,7 @@ export class MembershipChanges {
   }
 
   #propose(
-    waiting: Waiting,
+    waiting: PendingChange,
     changes: readonly MemberChange[],
     { memberId, context }: { readonly memberId: MemberId; readonly context: string },
   ): void {
@@ -198,7 +198,7 @@ export class MembershipChanges {
     this.#host.wakeUp();
   }
 
-  #take(waiting: Waiting, what: Omit<ChangeInProgress, 'waiting'>): void {
+  #take(waiting: PendingChange, what: Omit<ChangeInProgress, 'waiting'>): void {
     this.#waiting = this.#waiting.filter((other) => other !== waiting);
     this.#inProgress = { waiting, ...what };
   }
@@ -210,7 +210,7 @@ export class MembershipChanges {
     this.#host.wakeUp();
   }
 
-  #settle(waiting: Waiting, outcome: ChangeOutcome): void {
+  #settle(waiting: PendingChange, outcome: ChangeOutcome): void {
     this.#waiting = this.#waiting.filter((other) => other !== waiting);
     waiting.done(outcome);
   }
@@ -233,7 +233,7 @@ export class MembershipChanges {
           continue;
         }
         const { number, request } = waiting;
-        const text = requestText(request);
+        const text = encodeRequest(request);
         const isSent = links.peer(raft.leader)?.send({ type: 'changeRequest', number, text });
         if (isSent === true) waiting.sentTo = raft.leader;
       }
@@ -256,9 +256,9 @@ export class MembershipChanges {
   }
 
   close(): void {
-    const underWay = this.#inProgress;
+    const inProgress = this.#inProgress;
     this.#inProgress = undefined;
-    underWay?.waiting.done(failed('server_stopped'));
+    inProgress?.waiting.done(failed('server_stopped'));
     for (const waiting of [...this.#waiting]) this.#settle(waiting, failed('server_stopped'));
   }
 }

@@ -28,7 +28,7 @@ export function addedMemberIdOf(clusterId: string, index: number): string {
 
 const fnvOffset = 0xcbf29ce484222325n;
 const fnvPrime = 0x100000001b3n;
-const positive = 0x7fff_ffff_ffff_ffffn;
+const int63Mask = 0x7fff_ffff_ffff_ffffn;
 
 /** Returns the FNV-1a hash of the UTF-16 code units as a decimal 64-bit number, never 0. */
 function idOf(text: string): string {
@@ -36,5 +36,5 @@ function idOf(text: string): string {
   for (let at = 0; at < text.length; at++) {
     hash = BigInt.asUintN(64, (hash ^ BigInt(text.charCodeAt(at))) * fnvPrime);
   }
-  return String((hash & positive) | 1n);
+  return String((hash & int63Mask) | 1n);
 }

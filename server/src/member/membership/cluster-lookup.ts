@@ -119,9 +119,9 @@ function ownRecordIn(members: readonly LookedUpMember[], lookup: Lookup): Looked
       'against the cluster first, or set --peer-advertise to the address that was added'
     );
   }
-  const rival = members.find((one) => one.name === name && one.memberId !== own.memberId);
-  if (rival !== undefined && rival.memberId !== own.replaces) {
-    return `the cluster already has a member named ${name} at ${rival.peerAddress}; choose a different --name`;
+  const sameName = members.find((one) => one.name === name && one.memberId !== own.memberId);
+  if (sameName !== undefined && sameName.memberId !== own.replaces) {
+    return `the cluster already has a member named ${name} at ${sameName.peerAddress}; choose a different --name`;
   }
   return own;
 }

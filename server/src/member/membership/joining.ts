@@ -2,7 +2,7 @@ import { ReplaceMemberError } from '../../storage/errors.ts';
 import type { Presence } from '../peers/frame.ts';
 import type { Refusal } from '../peers/incoming-link.ts';
 import { joinAdvice, type Links } from '../peers/links.ts';
-import { titleOf } from './strangers.ts';
+import { describeMember } from './strangers.ts';
 
 const inquiryPauseTicks = 5;
 
@@ -103,12 +103,12 @@ export function refusedError(
 ): Error {
   if (self.stage === 'restored') {
     return new ReplaceMemberError(
-      `${titleOf(other)} is still running with data from before this restore. ` +
+      `${describeMember(other)} is still running with data from before this restore. ` +
         `Either stop that member and restore it too, or abandon the restore and join its cluster. ${joinAdvice(self)}`,
     );
   }
   if (kind === 'wiped') return new ReplaceMemberError(sentence);
   return new ReplaceMemberError(
-    `${titleOf(other)} belongs to a cluster that has already been bootstrapped. ${joinAdvice(self)}. (${sentence})`,
+    `${describeMember(other)} belongs to a cluster that has already been bootstrapped. ${joinAdvice(self)}. (${sentence})`,
   );
 }

@@ -8,9 +8,9 @@ import type { Peer } from '../peers/peer.ts';
 import {
   type ChangeOutcome,
   type ChangeRequest,
-  outcomeFrom,
-  outcomeText,
-  requestFrom,
+  decodeOutcome,
+  encodeOutcome,
+  decodeRequest,
 } from './change-request.ts';
 import { type ClusterView, promotionOf, quorumOf } from './change-rules.ts';
 import { MembershipChanges, transferLeadership } from './changes.ts';
@@ -21,7 +21,7 @@ export class MembershipKeeper {
   readonly #reports: EventReports;
   readonly #changes: MembershipChanges;
   readonly #promotion: LearnerPromotion;
-  readonly #removal: OwnRemoval;
+  readonly #removal: RemovalDetector;
 
   constructor(host: MembershipContext, reports: EventReports) {
     this.#host = host;
@@ -29,7 +29,7 @@ export class MembershipKeeper {
     const view = (): ClusterView => viewOf(host);
     this.#changes = new MembershipChanges(host, view);
     this.#promotion = new LearnerPromotion(host, view);
-    this.#removal = new OwnRemoval(host);
+    this.#removal = new RemovalDetector(host);
   }
 
   /** Forwards the change to the leader if necessary. The outcome arrives within `callTicks`. */
@@ -61,13 +61,13 @@ export class MembershipKeeper {
   requested(link: IncomingLink, { number, text }: PeerFrame & { type: 'changeRequest' }): void {
     if (this.#host.machine.members.get(link.memberId) === undefined) return link.close();
     const done = (outcome: ChangeOutcome): void =>
-      link.answer({ type: 'changeReply', number, text: outcomeText(outcome) });
-    this.#changes.request(requestFrom(text), done, true);
+      link.answer({ type: 'changeReply', number, text: encodeOutcome(outcome) });
+    this.#changes.request(decodeRequest(text), done, true);
   }
 
   /** @throws DecodeError if the leader's reply to a forwarded request is invalid. */
   replied(peer: Peer, { number, text }: PeerFrame & { type: 'changeReply' }): void {
-    this.#changes.replied(peer.id, number, outcomeFrom(text));
+    this.#changes.replied(peer.id, number, decodeOutcome(text));
   }
 
   linkLost(peerId: string): void {
@@ -106,7 +106,7 @@ const lingerTicks = 2;
  * Stops this member after its removal from the cluster. The member detects the removal in its own log, by a
  * message from the members that removed it, or by an inquiry that it sends after some time without a leader.
  */
-class OwnRemoval {
+class RemovalDetector {
   readonly #host: MembershipContext;
   #isReportedRemoved = false;
   /** The highest log index at which another member still listed this member. */
@@ -143,7 +143,7 @@ class OwnRemoval {
       return this.#host.fail(new RemovedMemberError(removedSentence(options.name)));
     }
     this.#goneTicks = 0;
-    if (this.#hasSuccessorHere) {
+    if (this.#isReplacedInPlace) {
       const sentence = `the cluster is waiting for a replacement for ${options.name} at this address`;
       return this.#host.fail(new ReplaceMemberError(`${sentence}; restart this member to join`));
     }
@@ -158,7 +158,7 @@ class OwnRemoval {
   }
 
   /** Returns false while this member may be behind, or the others need its vote. */
-  get #hasSuccessorHere(): boolean {
+  get #isReplacedInPlace(): boolean {
     const { machine, raft, options, leadership, links, appliedIndex } = this.#host;
     if (leadership.leaderlessTicks > 0 || appliedIndex < raft.lastIndex) return false;
     const { voters } = raft.membership;

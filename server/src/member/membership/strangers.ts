@@ -1,9 +1,9 @@
 import type { Cancel } from '../../ports.ts';
 import { ReplaceMemberError } from '../../storage/errors.ts';
 import type { Presence } from '../peers/frame.ts';
-import { askedMax, askPresence, type SurveyPorts } from './survey.ts';
+import { probesMax, probePresence, type SurveyPorts } from './survey.ts';
 
-const askAgainMs = 2_000;
+const probeIntervalMs = 2_000;
 /** A foreign peer is forgotten after this long without a rejected link to or from it. */
 const forgetMs = 10_000;
 
@@ -12,7 +12,7 @@ interface Host {
   fail(error: Error): void;
 }
 
-interface Stranger {
+interface ForeignPeer {
   readonly askedAtMs: number;
   readonly cancel: Cancel;
   answer: Presence | undefined;
@@ -22,10 +22,10 @@ interface Stranger {
  * Tracks processes outside this cluster that dial this member or answer at another member's
  * address. A member with data only reports them.
  */
-export class Strangers {
+export class ForeignPeers {
   readonly #ports: SurveyPorts;
   readonly #host: Host;
-  readonly #byAddress = new Map<string, Stranger>();
+  readonly #byAddress = new Map<string, ForeignPeer>();
 
   constructor(ports: SurveyPorts, host: Host) {
     this.#ports = ports;
@@ -37,23 +37,23 @@ export class Strangers {
     this.#forgetSilent();
     const askedAtMs = this.#ports.clock.monotonicMs();
     const known = this.#byAddress.get(address);
-    if (known === undefined && this.#byAddress.size >= askedMax) return;
-    if (known !== undefined && askedAtMs - known.askedAtMs < askAgainMs) return;
+    if (known === undefined && this.#byAddress.size >= probesMax) return;
+    if (known !== undefined && askedAtMs - known.askedAtMs < probeIntervalMs) return;
     known?.cancel();
     const self = (): Presence => this.#host.presence();
-    const cancel = askPresence(this.#ports, address, self, (answer) => {
-      stranger.answer = answer;
-      if (answer !== undefined) this.#leaveIfAwaited(answer);
+    const cancel = probePresence(this.#ports, address, self, (answer) => {
+      peer.answer = answer;
+      if (answer !== undefined) this.#exitIfExpected(answer);
     });
-    const stranger: Stranger = { askedAtMs, cancel, answer: known?.answer };
-    this.#byAddress.set(address, stranger);
+    const peer: ForeignPeer = { askedAtMs, cancel, answer: known?.answer };
+    this.#byAddress.set(address, peer);
   }
 
   /** This is how an empty member finds its cluster when all the peers in its settings are gone. */
-  #leaveIfAwaited(other: Presence): void {
+  #exitIfExpected(other: Presence): void {
     const self = this.#host.presence();
-    if (self.stage !== 'empty' || !awaits(other, self.address)) return;
-    const sentence = `${titleOf(other)} belongs to a cluster that is waiting for this member; restart this member to join it`;
+    if (self.stage !== 'empty' || !expectsMemberAt(other, self.address)) return;
+    const sentence = `${describeMember(other)} belongs to a cluster that is waiting for this member; restart this member to join it`;
     this.#host.fail(new ReplaceMemberError(sentence));
   }
 
@@ -72,7 +72,7 @@ export class Strangers {
   problems(): string[] {
     return this.ofOtherStores().map(
       (other) =>
-        `split brain: ${titleOf(other)} is serving a separate cluster; decide which cluster to keep and stop the members of the other`,
+        `split brain: ${describeMember(other)} is serving a separate cluster; decide which cluster to keep and stop the members of the other`,
     );
   }
 
@@ -97,10 +97,10 @@ function isOtherStore(one: Presence, other: Presence): boolean {
 }
 
 /** Returns true if `other`'s cluster has a leader and is waiting for a new member at `address`. */
-export function awaits(other: Presence, address: string): boolean {
+export function expectsMemberAt(other: Presence, address: string): boolean {
   return other.stage === 'led' && other.awaited.includes(address);
 }
 
-export function titleOf({ name, address }: Pick<Presence, 'name' | 'address'>): string {
+export function describeMember({ name, address }: Pick<Presence, 'name' | 'address'>): string {
   return `${name === '' ? 'the member' : `member ${name}`} at ${address}`;
 }

@@ -4,7 +4,7 @@ import type { Cancel, Clock, PeerLink, PeerLinkHandler, PeerNetwork } from '../.
 import { decodeFrame, encodeFrame, type PeerFrame, type Presence } from '../peers/frame.ts';
 
 /** Any process can dial this member, so limit the number of addresses that it probes in return. */
-export const askedMax = 32;
+export const probesMax = 32;
 const answerMsMax = 2_000;
 
 export interface SurveyPorts {
@@ -13,7 +13,7 @@ export interface SurveyPorts {
 }
 
 /** Probes one address. Calls `done` once, with undefined if no member answers in time. */
-export function askPresence(
+export function probePresence(
   { network, clock }: SurveyPorts,
   address: string,
   self: () => Presence,
@@ -30,26 +30,26 @@ export function askPresence(
   const stopTimer = clock.every(answerMsMax, () => finish());
   const link = network.dial(address, {
     opened: () => link.send(encodeFrame({ type: 'survey', self: self() })),
-    frame: (bytes) => finish(answerIn(frameIn(bytes), address)),
+    frame: (bytes) => finish(presenceFrom(tryDecodeFrame(bytes), address)),
     drained: () => {},
     closed: () => finish(),
   });
   return cancel;
 }
 
-function answerIn(frame: PeerFrame | undefined, address: string): Presence | undefined {
+function presenceFrom(frame: PeerFrame | undefined, address: string): Presence | undefined {
   if (frame?.type === 'surveyReply') return { ...frame.self, address };
   if (frame?.type !== 'lookupReply') return undefined;
   // Versions up to 1.1 treat the probe as a lookup, which they answer only if they have a leader.
   const { clusterId, members } = frame;
   const name = members.find(({ peerAddress }) => peerAddress === address)?.name ?? '';
   const awaited = members.filter(({ isBound }) => !isBound).map(({ peerAddress }) => peerAddress);
-  return { ...unknownPast, name, address, clusterId, stage: 'led', awaited };
+  return { ...presenceDefaults, name, address, clusterId, stage: 'led', awaited };
 }
 
-export const unknownPast = { historyId: '', formerClusterIds: [], awaited: [] } as const;
+export const presenceDefaults = { historyId: '', formerClusterIds: [], awaited: [] } as const;
 
-function frameIn(bytes: Uint8Array): PeerFrame | undefined {
+function tryDecodeFrame(bytes: Uint8Array): PeerFrame | undefined {
   try {
     return decodeFrame(bytes);
   } catch (error) {
@@ -76,7 +76,7 @@ export class Survey {
   readonly #ports: SurveyPorts;
   readonly #plan: SurveyPlan;
   readonly #done: (others: readonly Presence[]) => void;
-  readonly #heard = new Map<string, Presence>();
+  readonly #responses = new Map<string, Presence>();
   readonly #pending = new Map<string, Cancel>();
   #stopTimer: Cancel = () => {};
   #phase: 'listening' | 'collecting' | 'over' = 'listening';
@@ -98,7 +98,7 @@ export class Survey {
   #handlerOf(link: PeerLink): PeerLinkHandler {
     return {
       opened: () => {},
-      frame: (bytes) => this.#dialed(link, frameIn(bytes)),
+      frame: (bytes) => this.#dialed(link, tryDecodeFrame(bytes)),
       drained: () => {},
       closed: () => {},
     };
@@ -112,21 +112,21 @@ export class Survey {
     link.close();
     if (frame?.type !== 'hello' || frame.self.fresh) return;
     const { name, peerAddress: address, clusterId } = frame.self;
-    this.#noteDialer({ ...unknownPast, name, address, clusterId, stage: 'starting' });
+    this.#noteDialer({ ...presenceDefaults, name, address, clusterId, stage: 'starting' });
   }
 
   #noteDialer(other: Presence): void {
     if (this.#phase === 'over' || this.#plan.listenMs === 0) return;
-    if (this.#heard.has(other.address) || this.#heard.size >= askedMax) return;
-    this.#heard.set(other.address, other);
+    if (this.#responses.has(other.address) || this.#responses.size >= probesMax) return;
+    this.#responses.set(other.address, other);
     this.#ask(other.address);
   }
 
   #ask(address: string): void {
     if (this.#pending.has(address)) return;
-    const cancel = askPresence(this.#ports, address, this.#plan.self, (other) => {
+    const cancel = probePresence(this.#ports, address, this.#plan.self, (other) => {
       this.#pending.delete(address);
-      if (other !== undefined) this.#heard.set(address, other);
+      if (other !== undefined) this.#responses.set(address, other);
       if (other !== undefined && this.#plan.settles(other)) this.#finish();
       else if (this.#phase === 'collecting') this.#collect();
     });
@@ -142,6 +142,6 @@ export class Survey {
     this.#phase = 'over';
     this.#stopTimer();
     for (const cancel of this.#pending.values()) cancel();
-    this.#done([...this.#heard.values()]);
+    this.#done([...this.#responses.values()]);
   }
 }

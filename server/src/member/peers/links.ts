@@ -85,7 +85,7 @@ export class Links {
         hello: (other, to) => {
           const refusal = this.#refusalOf(other, to);
           if (refusal !== undefined) this.#events.refusedIncoming(other, refusal);
-          this.#noteStranger(other.peerAddress, refusal, other);
+          this.#noteForeignPeer(other.peerAddress, refusal, other);
           return refusal;
         },
         traffic: (memberId) => this.#peers.get(memberId)?.traffic,
@@ -161,11 +161,11 @@ export class Links {
       welcomed: (peer, other) => {
         this.#introductions.set(peer.id, other);
         const problem = this.#problem(other);
-        this.#noteStranger(peer.address, problem, other);
+        this.#noteForeignPeer(peer.address, problem, other);
         return problem?.sentence;
       },
       refused: (peer, refusal) => {
-        this.#noteStranger(peer.address, refusal, refusal);
+        this.#noteForeignPeer(peer.address, refusal, refusal);
         this.#events.refused(peer, refusal);
       },
       up: (peer) => {
@@ -183,7 +183,7 @@ export class Links {
     });
   }
 
-  #noteStranger(address: string, refusal: Refusal | undefined, other: { fresh: boolean }): void {
+  #noteForeignPeer(address: string, refusal: Refusal | undefined, other: { fresh: boolean }): void {
     const isForeign = refusal?.kind === 'cluster' || refusal?.kind === 'wiped';
     // The member IDs that an empty founding member derives from its settings may all have been
     // replaced.
@@ -224,7 +224,7 @@ export class Links {
       };
     }
     if (other.clusterId !== self.clusterId) {
-      return { kind: 'cluster', sentence: differentClusters(other, self) };
+      return { kind: 'cluster', sentence: clusterMismatch(other, self) };
     }
     if (other.memberId === self.memberId) {
       return {
@@ -253,8 +253,8 @@ export class Links {
     else if (self.versions.highest < other.clusterVersion) {
       sentence = unsupportedVersion(self, other);
       if (sentence !== undefined && isMember) this.#events.outdated(sentence);
-    } else if (isTooNew(other, self)) sentence = tooNew(other, self);
-    else if (isTooNew(self, other)) sentence = tooNew(self, other);
+    } else if (isTooNew(other, self)) sentence = tooNewMessage(other, self);
+    else if (isTooNew(self, other)) sentence = tooNewMessage(self, other);
     if (sentence === undefined) return undefined;
     return { kind: 'protocol', sentence };
   }
@@ -364,7 +364,7 @@ export class Links {
   }
 }
 
-function differentClusters(other: Introduction, self: Introduction): string {
+function clusterMismatch(other: Introduction, self: Introduction): string {
   const both = `${other.name} and ${self.name} belong to different clusters`;
   if (other.initialCluster === self.initialCluster) {
     return (
@@ -392,7 +392,7 @@ function isTooNew(one: Introduction, other: Introduction): boolean {
   return one.clusterVersion === 0 && one.versions.lowest > versionOf(other);
 }
 
-function tooNew(one: Introduction, other: Introduction): string | undefined {
+function tooNewMessage(one: Introduction, other: Introduction): string | undefined {
   if (other.clusterVersion > 0) return unsupportedVersion(one, other);
   return (
     `cannot form a new cluster: ${one.name} would start at cluster version ${one.versions.lowest}, ` +

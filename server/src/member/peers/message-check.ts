@@ -5,12 +5,12 @@ import type { AppendRequest, Message } from '../../core/raft/message.ts';
 import type { Entry, SnapshotMeta } from '../../core/raft/types.ts';
 
 /** Takes eight thousand years to reach at a thousand elections per second. */
-const farTerm = 2 ** 48;
+const termMax = 2 ** 48;
 /**
  * Higher than `termMax`, because an unknown dialer may have raised the members' term that far.
  * Numbers are exact up to twice this limit.
  */
-const farTermOfMembers = 2 ** 52;
+const memberTermMax = 2 ** 52;
 const actions: readonly unknown[] = ['addVoter', 'addLearner', 'remove'];
 
 /** The sender and receiver on a link, and the state of this member. */
@@ -35,8 +35,8 @@ export function checkMessage(message: Message, link: LinkState): void {
     throw new DecodeError("the message's sender or recipient does not match the connection");
   }
   checkTerm(message.term, link.unknownDialer);
-  const isLeaders = leadersTypes.includes(message.type);
-  if (isLeaders && link.unknownDialer && link.leads && message.term === link.term) {
+  const isLeaderOnly = leaderOnlyTypes.includes(message.type);
+  if (isLeaderOnly && link.unknownDialer && link.leads && message.term === link.term) {
     throw new DecodeError(
       `another member claims to be the leader for term ${message.term}, but this member is`,
     );
@@ -56,7 +56,7 @@ export function checkMessage(message: Message, link: LinkState): void {
   }
 }
 
-const leadersTypes: readonly Message['type'][] = ['appendRequest', 'heartbeat', 'commitNotice'];
+const leaderOnlyTypes: readonly Message['type'][] = ['appendRequest', 'heartbeat', 'commitNotice'];
 
 /** Refuses a snapshot with an invalid position. @throws DecodeError */
 export function checkPosition(
@@ -66,12 +66,12 @@ export function checkPosition(
   checkTerm(term, unknownDialer);
   if (meta.term > term)
     throw new DecodeError("the snapshot's term is later than the sender's term");
-  if (meta.index > farTerm) throw new DecodeError('the snapshot index is out of range');
+  if (meta.index > termMax) throw new DecodeError('the snapshot index is out of range');
   if (meta.membership.voters.length === 0) throw new DecodeError('the snapshot has no voters');
 }
 
 function checkTerm(term: number, unknownDialer: boolean): void {
-  if (term <= (unknownDialer ? farTerm : farTermOfMembers)) return;
+  if (term <= (unknownDialer ? termMax : memberTermMax)) return;
   throw new DecodeError(`term ${term} is out of range`);
 }
 

@@ -69,7 +69,7 @@ export class Peer {
   #downTicks = 0;
   #silentTicks = 0;
   #pingedAtMs: number | undefined;
-  #greetedAtMs = 0;
+  #helloAtMs = 0;
   #lastQueued = 0;
   /** Why the last link failed or was refused; '' if the link is up. */
   problem = '';
@@ -150,15 +150,15 @@ export class Peer {
     this.send({ type: 'ping', requests: this.#events.requestTotals() });
   }
 
-  #ponged(wallMs: number | undefined): void {
+  #onPong(wallMs: number | undefined): void {
     if (this.#pingedAtMs === undefined) return;
     this.traffic.roundTrip.observe((this.#events.monotonicMs() - this.#pingedAtMs) / 1000);
-    this.#timeTold(wallMs, this.#pingedAtMs);
+    this.#reportTime(wallMs, this.#pingedAtMs);
     this.#pingedAtMs = undefined;
   }
 
   /** A timestamp delayed in transit would make the peer's clock look slow. */
-  #timeTold(wallMs: number | undefined, askedAtMs: number): void {
+  #reportTime(wallMs: number | undefined, askedAtMs: number): void {
     if (wallMs !== undefined && this.#events.monotonicMs() - askedAtMs < 2_000)
       this.#events.timeTold(this, wallMs);
   }
@@ -196,7 +196,7 @@ export class Peer {
   }
 
   #opened(link: PeerLink): void {
-    this.#greetedAtMs = this.#events.monotonicMs();
+    this.#helloAtMs = this.#events.monotonicMs();
     this.#send(link, { type: 'hello', to: this.id, self: this.#events.introduce() });
   }
 
@@ -220,7 +220,7 @@ export class Peer {
     if (frame.type === 'pong') {
       this.diskBytes = frame.diskBytes;
       this.unhealthy = frame.unhealthy;
-      return this.#ponged(frame.wallMs);
+      return this.#onPong(frame.wallMs);
     }
     if (frame.type !== 'welcome') return this.#events.answer(this, frame);
     const problem = this.#events.welcomed(this, frame.self);
@@ -231,7 +231,7 @@ export class Peer {
     this.problem = '';
     this.quotaBytes = frame.quotaBytes;
     this.diskBytes = frame.diskBytes;
-    this.#timeTold(frame.wallMs, this.#greetedAtMs);
+    this.#reportTime(frame.wallMs, this.#helloAtMs);
     this.#events.up(this);
   }
 

@@ -1,8 +1,8 @@
-import { doubling, Histogram } from '../../metrics/histogram.ts';
+import { exponentialBuckets, Histogram } from '../../metrics/histogram.ts';
 import type { RequestTotals } from '../../metrics/readings.ts';
 
 /** Bucket limits in seconds: 0.1 ms to 3.3 s, as in etcd. */
-const roundTripSeconds = doubling(0.0001, 16);
+const roundTripSeconds = exponentialBuckets(0.0001, 16);
 
 /** Traffic between this member and another member, on all their links. */
 export class PeerTraffic {

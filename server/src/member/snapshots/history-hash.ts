@@ -8,8 +8,8 @@ import type { StoreView } from '../../core/mvcc/view.ts';
 import type { Member } from '../member.ts';
 
 /** Limits per event loop iteration: the number of key versions, and the size of their values. */
-const pairsPerTurn = 500;
-const bytesPerTurn = 256 * 1024;
+const pairsPerSlice = 500;
+const bytesPerSlice = 256 * 1024;
 /** All builds hash only the fields that existed at this cluster version. */
 const hashedVersion = 1;
 
@@ -29,9 +29,9 @@ export async function hashHistory(
     pairs = 0;
   };
   try {
-    for (const kv of shownUpTo(view, revision)) {
+    for (const kv of versionsUpTo(view, revision)) {
       writeMessage(writer, keyValueMessage, kv, hashedVersion);
-      if (++pairs < pairsPerTurn && writer.length < bytesPerTurn) continue;
+      if (++pairs < pairsPerSlice && writer.length < bytesPerSlice) continue;
       take();
       await new Promise<void>((resolve) => member.pause(resolve));
       if (!member.running) throw new TableError('server_stopped');
@@ -43,7 +43,7 @@ export async function hashHistory(
   }
 }
 
-function* shownUpTo(view: StoreView, revision: number): Generator<KeyValue> {
+function* versionsUpTo(view: StoreView, revision: number): Generator<KeyValue> {
   yield* view.base();
   for (const kv of view.events()) {
     if (kv.modRevision > revision) return;

@@ -6,7 +6,7 @@ import type { MachineImage } from '../../core/machine-image.ts';
 import { MachineRestorer } from '../../core/machine-restorer.ts';
 import type { InstallSnapshot } from '../../core/raft/message.ts';
 import type { SnapshotMeta } from '../../core/raft/types.ts';
-import { doubling, Histogram } from '../../metrics/histogram.ts';
+import { exponentialBuckets, Histogram } from '../../metrics/histogram.ts';
 import {
   chunkBytesMax,
   type SnapshotFiles,
@@ -59,10 +59,10 @@ export interface SavedSnapshot {
 }
 
 /** Bucket limits in seconds: 10 ms to 5 minutes. */
-const saveSeconds = doubling(0.01, 16);
+const saveSeconds = exponentialBuckets(0.01, 16);
 
 /** A snapshot that is written to disk: of the state of this member, or received from the leader. */
-interface Saving {
+interface ActiveSave {
   readonly writer: SnapshotWriter;
   readonly chunks: Iterator<Uint8Array>;
   /** Releases the state from which the chunks are made. */
@@ -75,7 +75,7 @@ interface Saving {
 
 const restoredChunk = new Uint8Array(0);
 
-interface Receiving {
+interface IncomingSnapshot {
   readonly link: IncomingLink;
   readonly meta: SnapshotMeta;
   readonly term: number;
@@ -106,9 +106,9 @@ export class Snapshots {
   /** The size of the log at the start of the last snapshot. */
   #logBytesAt: number;
   readonly #recoveredIndex: number;
-  #saving: Saving | undefined;
+  #saving: ActiveSave | undefined;
   readonly #senders = new Map<Peer, SnapshotSender>();
-  #receiving: Receiving | undefined;
+  #receiving: IncomingSnapshot | undefined;
   /** The completely received snapshot that Raft has neither accepted nor rejected yet. */
   #received: { link: IncomingLink; meta: SnapshotMeta; machine: Machine } | undefined;
   #installing = false;
@@ -162,7 +162,7 @@ export class Snapshots {
     });
   }
 
-  #save(meta: SnapshotMeta, source: Pick<Saving, 'chunks' | 'release' | 'saved'>): void {
+  #save(meta: SnapshotMeta, source: Pick<ActiveSave, 'chunks' | 'release' | 'saved'>): void {
     this.#saving = { ...source, writer: this.#files.create(meta), bytes: 0, isWriting: false };
     this.#events.wake();
   }
@@ -272,7 +272,7 @@ export class Snapshots {
     }
   }
 
-  #chunk(receiving: Receiving, frame: PeerFrame & { type: 'snapshotChunk' }): void {
+  #chunk(receiving: IncomingSnapshot, frame: PeerFrame & { type: 'snapshotChunk' }): void {
     const next = receiving.chunks.length;
     if (frame.number < next) return; // A duplicate.
     const fits = frame.chunk.length > 0 && frame.chunk.length <= chunkBytesMax;
@@ -303,12 +303,12 @@ export class Snapshots {
     }
   }
 
-  #drop(receiving: Receiving): void {
+  #drop(receiving: IncomingSnapshot): void {
     this.#receiving = undefined;
     receiving.link.answer({ type: 'snapshotReply', ok: false });
   }
 
-  #end(receiving: Receiving): void {
+  #end(receiving: IncomingSnapshot): void {
     const { meta, term, link } = receiving;
     const machine = receiving.restorer.finish();
     this.#receiving = undefined;

@@ -3,7 +3,7 @@ import type { Credentials, TokenClaims } from '../../ports.ts';
 import type { AuthView, Store } from '../../store.ts';
 import { unavailableError } from '../../unhealthy.ts';
 import { anyone, type Caller, type Identity } from '../caller.ts';
-import type { Authenticator, Login, Proofs, Ticket, UserSecrets } from './authenticator.ts';
+import type { Authenticator, Login, CallerCredentials, Ticket, UserSecrets } from './authenticator.ts';
 import { PasswordChecks } from './password-checks.ts';
 import { refuseLong } from './password-hash.ts';
 
@@ -27,7 +27,7 @@ export class Authentication implements Authenticator, UserSecrets {
     this.#passwords = credentials === undefined ? undefined : new PasswordChecks(credentials);
   }
 
-  identify({ token, basic, commonName }: Proofs): Caller | Promise<Caller> {
+  identify({ token, basic, commonName }: CallerCredentials): Caller | Promise<Caller> {
     const view = this.#store.auth();
     if (view.enabled && token === undefined && basic !== undefined) {
       return this.#identifyByPassword(view, basic);
@@ -37,7 +37,7 @@ export class Authentication implements Authenticator, UserSecrets {
     return caller;
   }
 
-  identifyByToken({ token, commonName }: Omit<Proofs, 'basic'>): Caller {
+  identifyByToken({ token, commonName }: Omit<CallerCredentials, 'basic'>): Caller {
     const view = this.#store.auth();
     if (view.enabled && token !== undefined) {
       const { user, revision, expiresAtMs } = this.#signedClaims(token, view);

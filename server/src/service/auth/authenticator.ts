@@ -1,6 +1,6 @@
 import type { Caller } from '../caller.ts';
 
-export interface Proofs {
+export interface CallerCredentials {
   readonly token?: string | undefined;
   readonly basic?: { readonly name: string; readonly password: string } | undefined;
   /** The common name in the client certificate, as verified by the TLS handshake. */
@@ -35,13 +35,13 @@ export interface Authenticator {
    * authentication is enabled.
    * @throws TableError `invalid_auth_token`; rejects with `auth_failed` or `too_many_requests`.
    */
-  identify(proofs: Proofs): Caller | Promise<Caller>;
+  identify(presented: CallerCredentials): Caller | Promise<Caller>;
   /**
    * Identifies the caller of a request without a password. An expired token still identifies its user, but
    * the service then refuses all requests except lease renewals.
    * @throws TableError `invalid_auth_token`.
    */
-  identifyByToken(proofs: Omit<Proofs, 'basic'>): Caller;
+  identifyByToken(presented: Omit<CallerCredentials, 'basic'>): Caller;
   /**
    * Checks a password and issues a token.
    * @throws TableError (rejects) `auth_not_enabled`, `auth_failed`, `too_many_requests`,

@@ -3,7 +3,7 @@ import type { Credentials } from '../../ports.ts';
 import type { AuthUser } from '../../store.ts';
 
 /** How many results are cached per outcome, to avoid running bcrypt for every request. */
-const keptMax = 1_000;
+const cachedMax = 1_000;
 /** Unknown users share one queue, so that many of them cannot delay other users. */
 const unknownUsers = '';
 /** Compared for unknown users, so that the response time does not reveal whether a user exists. */
@@ -13,8 +13,8 @@ const dummyHash = '$2b$10$hJLTR4XZCscpqvcJqPr7H.cZ6488cUa0RQR2QgREX8EXYbAJLGM6a'
 export class PasswordChecks {
   readonly #credentials: Credentials;
   readonly #queue = new PasswordQueue();
-  readonly #correct = new KeptHashes();
-  readonly #wrong = new KeptHashes();
+  readonly #correct = new HashCache();
+  readonly #wrong = new HashCache();
 
   constructor(credentials: Credentials) {
     this.#credentials = credentials;
@@ -25,13 +25,13 @@ export class PasswordChecks {
     const isKnown = user !== undefined && !user.noPassword && user.passwordHash !== '';
     const hash = isKnown ? user.passwordHash : dummyHash;
     const fingerprint = this.#credentials.fingerprint(JSON.stringify([name, password]));
-    const kept = this.#kept(fingerprint, hash);
+    const kept = this.#cachedResult(fingerprint, hash);
     if (kept !== undefined) return kept;
     const isShort = new TextEncoder().encode(password).length <= limits.passwordBytesMax;
     const matches = await this.#queue.run(
       isKnown ? name : unknownUsers,
       // An earlier request in the queue may have had the same password.
-      async () => this.#kept(fingerprint, hash) ?? this.#credentials.matches(password, hash),
+      async () => this.#cachedResult(fingerprint, hash) ?? this.#credentials.matches(password, hash),
     );
     const isCorrect = matches && isKnown && isShort;
     (isCorrect ? this.#correct : this.#wrong).add(fingerprint, hash);
@@ -43,14 +43,14 @@ export class PasswordChecks {
   }
 
   /** Returns the cached result of an earlier check, if any. */
-  #kept(fingerprint: string, hash: string): boolean | undefined {
+  #cachedResult(fingerprint: string, hash: string): boolean | undefined {
     if (this.#correct.has(fingerprint, hash)) return true;
     return this.#wrong.has(fingerprint, hash) ? false : undefined;
   }
 }
 
 /** Maps fingerprints of a name and password to the hash with which they were compared, least recently used first. */
-class KeptHashes {
+class HashCache {
   readonly #hashes = new Map<string, string>();
 
   has(fingerprint: string, hash: string): boolean {
@@ -63,14 +63,14 @@ class KeptHashes {
     this.#hashes.delete(fingerprint);
     this.#hashes.set(fingerprint, hash);
     const [oldest] = this.#hashes.keys();
-    if (this.#hashes.size > keptMax && oldest !== undefined) this.#hashes.delete(oldest);
+    if (this.#hashes.size > cachedMax && oldest !== undefined) this.#hashes.delete(oldest);
   }
 }
 
 /** Each bcrypt check uses a core for a tenth of a second. */
 const waitingMax = 64;
 
-interface Waiting {
+interface PendingCheck {
   readonly start: () => void;
   readonly reject: (error: TableError) => void;
 }
@@ -82,7 +82,7 @@ interface Waiting {
  */
 class PasswordQueue {
   /** Ordered by which name is served next. */
-  readonly #waiting = new Map<string, Waiting[]>();
+  readonly #waiting = new Map<string, PendingCheck[]>();
   #size = 0;
   #isRunning = false;
 
@@ -122,7 +122,7 @@ class PasswordQueue {
 
   #refuseOne(): void {
     let most = '';
-    let longest: Waiting[] = [];
+    let longest: PendingCheck[] = [];
     for (const [name, ofName] of this.#waiting) {
       if (ofName.length > longest.length) [most, longest] = [name, ofName];
     }

@@ -1,10 +1,10 @@
-import type { Proofs } from './authenticator.ts';
+import type { CallerCredentials } from './authenticator.ts';
 
 /**
  * Parses an Authorization header: `Bearer <token>`, `Basic <base64 of name:password>`, or only a token, as in
  * etcd's JSON gateway.
  */
-export function proofsOfHeader(header: string | undefined): Proofs {
+export function parseAuthorization(header: string | undefined): CallerCredentials {
   const text = header?.trim() ?? '';
   if (text === '') return {};
   const [scheme = '', ...rest] = text.split(' ');

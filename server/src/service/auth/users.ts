@@ -16,7 +16,7 @@ export async function checkedUser(
   secrets: UserSecrets,
 ): Promise<RequestOf<'auth.userAdd'>> {
   checkName(name, 'user_name_empty');
-  return { name, password: password && (await hashed(password, secrets)) };
+  return { name, password: password && (await hashPassword(password, secrets)) };
 }
 
 /** @throws TableError (rejects) `invalid_params`, `too_many_requests`. */
@@ -24,10 +24,10 @@ export async function withHash(
   { name, password }: RequestOf<'auth.userChangePassword'>,
   secrets: UserSecrets,
 ): Promise<RequestOf<'auth.userChangePassword'>> {
-  return { name, password: await hashed(password, secrets) };
+  return { name, password: await hashPassword(password, secrets) };
 }
 
-async function hashed(password: NewPassword, secrets: UserSecrets): Promise<NewPassword> {
+async function hashPassword(password: NewPassword, secrets: UserSecrets): Promise<NewPassword> {
   if ('passwordHash' in password) return { passwordHash: checkedHash(password.passwordHash) };
   return { passwordHash: await secrets.hash(password.password) };
 }

@@ -2,15 +2,15 @@ import { type ByteString, bytesFromText, limits, TableError } from '@lockstep/cl
 import { rangeMessage } from '../../core/messages/requests.ts';
 import {
   allOperations,
-  describedPrefix,
+  schemaPrefixOf,
   folderRange,
   prefixesToCheck,
   schemaKeys,
-  takesSchema,
+  canHaveSchema,
 } from '../../core/schema-keys.ts';
 import type { RequestOf, Store, StoreMethod, TxnOperation } from '../../store.ts';
 import type { Caller } from '../caller.ts';
-import { readOutcome } from './outcome.ts';
+import { previewWrite } from './outcome.ts';
 import { type AsyncSchemaValidator, checkJob, type SchemaJob } from './schema-job.ts';
 
 /** Writes that may await validation per member. A folder's first write gets a higher limit. */
@@ -20,7 +20,7 @@ const waitMsMax = 3_000;
 /** The same deadline for a write that has already been validated. */
 const checkedMsMax = 10_000;
 /** Limit of attempts while other members write the same keys. */
-const triesMax = 16;
+const attemptsMax = 16;
 
 const writeTypes: { readonly [Name in StoreMethod]?: TxnOperation['type'] } = {
   'kv.put': 'put',
@@ -36,7 +36,7 @@ export function needsCheck(error: unknown): boolean {
  * Runs writes that the state machine rejected because they need schema validation. This way other
  * writes pay nothing, and a member that has not yet applied a new schema cannot skip it.
  */
-export class CheckedWrites {
+export class ValidatedWrites {
   readonly #store: Store;
   readonly #monotonicMs: () => number;
   #validator: AsyncSchemaValidator | undefined;
@@ -80,8 +80,8 @@ export class CheckedWrites {
     const lookup = this.#lastLookup.then(() => outermostFolder(this.#store, write));
     this.#lastLookup = lookup.catch(() => {});
     const folder = await lookup;
-    const room = waitingMax + (this.#last.has(folder) ? 0 : limits.schemasMax);
-    if (this.#waiting >= room) throw new TableError('too_many_requests');
+    const capacity = waitingMax + (this.#last.has(folder) ? 0 : limits.schemasMax);
+    if (this.#waiting >= capacity) throw new TableError('too_many_requests');
     this.#waiting++;
     const done = (this.#last.get(folder) ?? Promise.resolve()).then(() => {
       refuseAfter(waitMsMax);
@@ -105,9 +105,9 @@ export class CheckedWrites {
     propose: (checkedRevision: number) => Promise<Reply>,
   ): Promise<Reply> {
     this.#validator ??= new (await import('./schema-validator.ts')).SchemaValidator();
-    for (let triesLeft = triesMax; ; triesLeft--) {
-      const { revision, folders } = await readOutcome(this.#store, write);
-      for await (const job of folders) await checkJob(this.#validator, job, knownTo(caller, job));
+    for (let triesLeft = attemptsMax; ; triesLeft--) {
+      const { revision, folders } = await previewWrite(this.#store, write);
+      for await (const job of folders) await checkJob(this.#validator, job, visibleTo(caller, job));
       try {
         return await propose(revision);
       } catch (error) {
@@ -121,13 +121,13 @@ export class CheckedWrites {
 async function outermostFolder(store: Store, write: TxnOperation): Promise<string> {
   const request = rangeMessage.of({ ...schemaKeys, keysOnly: true });
   const { kvs } = await store.run('kv.range', request, { serializable: true });
-  const described = kvs.map(({ key }) => describedPrefix(key) ?? '').filter(takesSchema);
+  const described = kvs.map(({ key }) => schemaPrefixOf(key) ?? '').filter(canHaveSchema);
   const operations = write.type === 'txn' ? [...allOperations(write.request)] : [write];
   return [...prefixesToCheck(operations, described)].sort()[0] ?? '';
 }
 
 /** Errors may mention only keys that the caller may read or is writing. */
-function knownTo({ permits }: Caller, { written }: SchemaJob): (subject: string) => boolean {
+function visibleTo({ permits }: Caller, { written }: SchemaJob): (subject: string) => boolean {
   return (subject) => {
     const key = bytesFromText(subject) as ByteString;
     if (permits === undefined || written.get(key) !== undefined) return true;

@@ -1,20 +1,20 @@
 /** Computes what the prefixes that have a schema would contain after a write. */
 
 import { type ByteString, limits, TableError, textFromBytes } from '@lockstep/client/protocol';
-import { spanAt, spanOf, unite } from '../../core/key-spans.ts';
+import { spanAt, spanOf, mergeSpans } from '../../core/key-spans.ts';
 import { rangeMessage } from '../../core/messages/requests.ts';
 import {
   checkedRanges,
-  describedPrefix,
+  schemaPrefixOf,
   prefixesToCheck,
   schemaKeyStart,
   schemaKeys,
-  takesSchema,
+  canHaveSchema,
 } from '../../core/schema-keys.ts';
 import type { KeyRange, Store, TxnOperation, TxnReply, TxnRequest } from '../../store.ts';
 import { type SchemaJob, tooLarge } from './schema-job.ts';
 
-export interface Outcome {
+export interface WritePreview {
   /** The keys were read at this revision or later. */
   readonly revision: number;
   /** Folders are read lazily, one at a time. */
@@ -28,10 +28,10 @@ export interface Outcome {
 const local = { serializable: true } as const;
 
 /** @throws TableError (rejects) `schema_violation` for more schemas than a store can have. */
-export async function readOutcome(store: Store, write: TxnOperation): Promise<Outcome> {
+export async function previewWrite(store: Store, write: TxnOperation): Promise<WritePreview> {
   const { kvs, stamp } = await store.run('kv.range', rangeMessage.of(schemaKeys), local);
   const schemas = new Map(kvs.map(({ key, value }) => [key, value]));
-  const described = kvs.map(({ key }) => describedPrefix(key) ?? '').filter(takesSchema);
+  const described = kvs.map(({ key }) => schemaPrefixOf(key) ?? '').filter(canHaveSchema);
   const request: TxnRequest = { compares: [], success: [write], failure: [] };
   const writes = takenWrites(request, await store.run('kv.txn', onlyConditions(request), local));
   const stored = new Map(schemas);
@@ -52,7 +52,7 @@ export async function readOutcome(store: Store, write: TxnOperation): Promise<Ou
       const schema = schemas.get(key);
       if (schema === undefined) continue;
       const prefix = textFromBytes(start);
-      if (prefix === undefined || !takesSchema(start)) {
+      if (prefix === undefined || !canHaveSchema(start)) {
         throw new TableError(
           'schema_violation',
           `a schema key must be ${schemaKeyStart} followed by a prefix that ends with "/" and is at most 1,024 bytes long`,
@@ -119,10 +119,10 @@ function writtenIn(
   const deleted = writes.flatMap(({ type, request }) =>
     type === 'deleteRange' ? [spanOf(request)] : [],
   );
-  const spans = unite(deleted.filter(({ start, end }) => end === undefined || start < end));
+  const spans = mergeSpans(deleted.filter(({ start, end }) => end === undefined || start < end));
   for (const key of values.keys())
     if (spanAt(spans, key) !== undefined) written.set(key, undefined);
-  const own = unite(ranges.map(spanOf));
+  const own = mergeSpans(ranges.map(spanOf));
   // A transaction cannot put and delete the same key.
   for (const { type, request } of writes) {
     if (type !== 'put' || request.ignoreValue) continue;

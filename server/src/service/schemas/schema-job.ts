@@ -1,7 +1,7 @@
 /** Validates one folder against its schema. Used by members and the CLI. */
 
 import { type ByteString, limits, shapeName, TableError } from '@lockstep/client/protocol';
-import { listed } from '@lockstep/editing';
+import { shortList } from '@lockstep/editing';
 import { printableText } from '@lockstep/editing/printable';
 
 export interface SchemaJob {
@@ -68,7 +68,7 @@ export async function checkJob(
     lines.push('the keys that would violate the schema are not readable by this user');
   throw new TableError(
     'schema_violation',
-    `schema validation failed for ${printableText(job.prefix)}: ${[listed(lines, '; '), ...(mayKnow(job.prefix) ? remarks : [])].join('; ')}`,
+    `schema validation failed for ${printableText(job.prefix)}: ${[shortList(lines, '; '), ...(mayKnow(job.prefix) ? remarks : [])].join('; ')}`,
   );
 }
 

@@ -35,7 +35,7 @@ export class SchemaValidator {
           limits.schemaCheckMsMax,
           `validating ${name}`,
         );
-      const { problems, remarks } = judged(job, check);
+      const { problems, remarks } = findProblems(job, check);
       const distinct = new Map(problems.map((one) => [one.sentence, one.subject]));
       return {
         remarks,
@@ -85,25 +85,25 @@ type Check = (values: SchemaJob['values'], reading?: Reading) => Problem[];
  * If a folder matches its stored schema only when names are split at "/", it continues to be
  * validated that way.
  */
-function judged(job: SchemaJob, check: Check): { problems: Problem[]; remarks: string[] } {
+function findProblems(job: SchemaJob, check: Check): { problems: Problem[]; remarks: string[] } {
   const after = valuesAfter(job);
   const problems = check(after);
   if (problems.length === 0) return { problems, remarks: [] };
-  const matchesDivided = (values: SchemaJob['values']): boolean =>
+  const matchesSplit = (values: SchemaJob['values']): boolean =>
     mayHaveSlashNames(values) && check(values, 'byKeys').length === 0;
   const remark = `${printableText(job.prefix)} matches its schema only if names containing "/" are split into nested names, but applications receive them unsplit; fix the schema or the values`;
-  if (!job.isNewSchema && matchesDivided(job.values) && check(job.values).length > 0)
+  if (!job.isNewSchema && matchesSplit(job.values) && check(job.values).length > 0)
     return { problems: check(after, 'byKeys'), remarks: [remark] };
   // An incomplete list cannot show that the write adds no problem.
   const countsAll = job.isNewSchema || problems.length >= problemsMax;
   return {
-    problems: countsAll ? problems : worse(problems, job, check),
-    remarks: job.isNewSchema && matchesDivided(after) ? [remark] : [],
+    problems: countsAll ? problems : introducedProblems(problems, job, check),
+    remarks: job.isNewSchema && matchesSplit(after) ? [remark] : [],
   };
 }
 
 /** Returns the problems that are new, or that are about a key that is written. */
-function worse(
+function introducedProblems(
   problems: readonly Problem[],
   { values, written }: SchemaJob,
   check: Check,

@@ -32,7 +32,7 @@ export class BackupDecoder {
   #header: BackupHeader | undefined;
   /** The received part of an incomplete frame, and the offset of that frame. */
   #pieces: Uint8Array[] = [];
-  #heldBytes = 0;
+  #bufferedBytes = 0;
   #offset = 0;
   #wantedBytes = frameHeaderBytes;
   #state: 'frames' | 'zeros' | 'digest' = 'frames';
@@ -72,19 +72,19 @@ export class BackupDecoder {
 
   /** Call this after the last `push`. @throws BackupError if the backup is incomplete. */
   finish(): BackupHeader {
-    const end = this.#offset + this.#heldBytes;
+    const end = this.#offset + this.#bufferedBytes;
     if (this.#header === undefined) {
       throw this.#fault(0, this.#withFormatHint(`the file is truncated after ${end} bytes`));
     }
-    if (this.#heldBytes > 0) {
-      const what = `the file ends ${this.#heldBytes} bytes into this record`;
+    if (this.#bufferedBytes > 0) {
+      const what = `the file ends ${this.#bufferedBytes} bytes into this record`;
       throw this.#fault(this.#offset, `${what}, so it is truncated or corrupt`);
     }
     if (this.#state === 'frames') {
       throw this.#fault(end, 'the file is truncated');
     }
-    const digestIsCut = this.#state === 'digest' && this.#leftBytes % backupDigestBytes !== 0;
-    if (this.#state === 'zeros' || digestIsCut) {
+    const isDigestTruncated = this.#state === 'digest' && this.#leftBytes % backupDigestBytes !== 0;
+    if (this.#state === 'zeros' || isDigestTruncated) {
       throw this.#fault(end, 'the file is truncated');
     }
     return this.#header;
@@ -92,15 +92,15 @@ export class BackupDecoder {
 
   /** Collects the bytes of a frame. @returns the position of the next byte to read. */
   #take(bytes: Uint8Array, at: number): number {
-    const end = Math.min(bytes.length, at + this.#wantedBytes - this.#heldBytes);
+    const end = Math.min(bytes.length, at + this.#wantedBytes - this.#bufferedBytes);
     this.#pieces.push(bytes.subarray(at, end));
-    this.#heldBytes += end - at;
-    if (this.#heldBytes < this.#wantedBytes) {
+    this.#bufferedBytes += end - at;
+    if (this.#bufferedBytes < this.#wantedBytes) {
       // Copy the piece, because the caller may reuse its buffer.
-      this.#pieces = [joined(this.#pieces, this.#heldBytes)];
+      this.#pieces = [concatBytes(this.#pieces, this.#bufferedBytes)];
       return end;
     }
-    const frame = joined(this.#pieces, this.#heldBytes);
+    const frame = concatBytes(this.#pieces, this.#bufferedBytes);
     this.#pieces = [frame];
     if (this.#wantedBytes === frameHeaderBytes) {
       const length = viewOf(frame).getUint32(4, true);
@@ -113,7 +113,7 @@ export class BackupDecoder {
     this.#frame(frame);
     this.#offset += frame.length;
     this.#pieces = [];
-    this.#heldBytes = 0;
+    this.#bufferedBytes = 0;
     this.#wantedBytes = frameHeaderBytes;
     if (this.#state === 'zeros') this.#beginPadding();
     return end;
@@ -200,7 +200,7 @@ export class BackupDecoder {
   }
 }
 
-function joined(pieces: readonly Uint8Array[], length: number): Uint8Array {
+function concatBytes(pieces: readonly Uint8Array[], length: number): Uint8Array {
   const bytes = new Uint8Array(length);
   let at = 0;
   for (const piece of pieces) {

@@ -94,7 +94,7 @@ export function openWal(
         entries?.[entries.length - 1]?.index ?? snapshot.index,
       ),
       entries: entries ?? [],
-      cut: cutOf(recovery),
+      cut: truncationOf(recovery),
       discarded: entries === undefined,
     };
     const write = { entries: [], snapshot: entries === undefined ? snapshot : undefined };
@@ -159,7 +159,7 @@ function withCommitUpTo(state: HardState, lastIndex: number): HardState {
   return { ...state, commit: Math.min(state.commit, lastIndex) };
 }
 
-function cutOf(recovery: Recovery): RecoveredLog['cut'] {
+function truncationOf(recovery: Recovery): RecoveredLog['cut'] {
   const { sequence, offset } = recovery.end;
   const bytes = recovery.contentEnd - offset;
   return bytes === 0 ? undefined : { file: segmentName(sequence), offset, bytes };

@@ -129,7 +129,7 @@ class LogReader {
       }
     }
     if (this.#segments.length === 0) {
-      throw this.#damage({ sequence: end.sequence, offset: 0 }, 'its header is invalid');
+      throw this.#corruptionError({ sequence: end.sequence, offset: 0 }, 'its header is invalid');
     }
     const next = this.#checkAfterEnd(end, remaining);
     for (const sequence of remaining) {
@@ -173,7 +173,7 @@ class LogReader {
       );
     }
     if (header.sequence !== sequence) {
-      throw this.#damage({ sequence, offset: 0 }, `it was written as segment ${header.sequence}`);
+      throw this.#corruptionError({ sequence, offset: 0 }, `it was written as segment ${header.sequence}`);
     }
     return header;
   }
@@ -216,7 +216,7 @@ class LogReader {
     const { index } = frame;
     const last = this.#base.index + this.#entries.length;
     if (index > last + 1) {
-      throw this.#damage(position, `entry ${index} follows entry ${last}`);
+      throw this.#corruptionError(position, `entry ${index} follows entry ${last}`);
     }
     if (index <= this.#base.index) {
       this.#base = { index: index - 1, term: 0 };
@@ -240,7 +240,7 @@ class LogReader {
   /** The whole previous segment was durable before the next one was started, so it must be complete. */
   #checkComplete(end: Position, next: SegmentHeader): void {
     if (end.offset !== next.previousEnd) {
-      throw this.#lost(end, { sequence: end.sequence, offset: next.previousEnd });
+      throw this.#lostDataError(end, { sequence: end.sequence, offset: next.previousEnd });
     }
   }
 
@@ -249,7 +249,7 @@ class LogReader {
    * durable beyond `end`. Returns the number of the prepared segment, if any.
    */
   #checkAfterEnd(end: Position, remaining: readonly number[]): number | undefined {
-    let highest = this.#highest(this.#bytesOf(end.sequence), end);
+    let highest = this.#highestDurable(this.#bytesOf(end.sequence), end);
     let prepared: number | undefined;
     let headerDamaged = false;
     for (const sequence of remaining) {
@@ -258,36 +258,36 @@ class LogReader {
         if (sequence === end.sequence + 1) prepared = sequence;
         continue;
       }
-      const found = this.#highest(bytes, { sequence, offset: 0 });
+      const found = this.#highestDurable(bytes, { sequence, offset: 0 });
       if (found === undefined) continue;
       if (highest === undefined || isBefore(highest, found)) highest = found;
       headerDamaged = true;
     }
     if (highest === undefined || !isBefore(end, highest)) return prepared;
     const clean = headerDamaged && highest.sequence > end.sequence && this.#endsClean(end);
-    throw this.#lost(clean ? { sequence: end.sequence + 1, offset: 0 } : end, highest);
+    throw this.#lostDataError(clean ? { sequence: end.sequence + 1, offset: 0 } : end, highest);
   }
 
   #endsClean(end: Position): boolean {
     return endOfContent(this.#bytesOf(end.sequence), end.offset) === end.offset;
   }
 
-  #highest(bytes: Uint8Array, from: Position): Position | undefined {
+  #highestDurable(bytes: Uint8Array, from: Position): Position | undefined {
     return highestDurable({ bytes, sequence: from.sequence, seed: this.#seed }, from.offset);
   }
 
-  #lost(at: Position, durable: Position): CorruptionError {
+  #lostDataError(at: Position, durable: Position): CorruptionError {
     const place =
       durable.sequence === at.sequence
         ? `offset ${durable.offset}`
         : `offset ${durable.offset} of ${segmentName(durable.sequence)}`;
-    return this.#damage(
+    return this.#corruptionError(
       at,
       `no valid record was found, although the log had been synced up to ${place}`,
     );
   }
 
-  #damage(position: Position, what: string): CorruptionError {
+  #corruptionError(position: Position, what: string): CorruptionError {
     const file = segmentName(position.sequence);
     return new CorruptionError({
       location: this.#disk.location,

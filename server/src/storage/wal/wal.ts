@@ -1,8 +1,8 @@
 import { assert } from '../../core/base/assert.ts';
 import type { Entry, HardState } from '../../core/raft/types.ts';
-import { doubling, Histogram, type HistogramReading } from '../../metrics/histogram.ts';
+import { exponentialBuckets, Histogram, type HistogramReading } from '../../metrics/histogram.ts';
 import type { Disk, DiskFile, Done } from '../../ports.ts';
-import { type DiskRoom, measureRoom } from '../disk-room.ts';
+import { type DiskCapacity, measureRoom } from '../disk-room.ts';
 import { frameBytes } from '../frame.ts';
 import type { StorageIdentity } from '../identity.ts';
 import { Batch, type LogPoint } from './batch.ts';
@@ -50,10 +50,10 @@ const mebibyte = 1024 * 1024;
 export const segmentBytesDefault = 64 * mebibyte;
 const segmentBytesMin = 4096;
 /** etcd's histogram buckets: 1 ms to 8 s. */
-const writeSeconds = doubling(0.001, 14);
+const writeSeconds = exponentialBuckets(0.001, 14);
 const probeBytes = 8;
-const sparesMax = 2;
-const spareBytesMax = 4 * mebibyte;
+const pooledBuffersMax = 2;
+const pooledBytesMax = 4 * mebibyte;
 
 /**
  * The write-ahead log. Appends that arrive while the disk is busy share one write and one sync (group commit).
@@ -75,11 +75,11 @@ export class Wal {
   readonly #writeSeconds = new Histogram(writeSeconds);
   #writingSinceMs = 0;
   #slowestMs = 0;
-  #older: SegmentInfo[];
+  #olderSegments: SegmentInfo[];
   #active: ActiveSegment;
   #queue: Batch[] = [];
   #inFlight: Batch | undefined;
-  #spares: Uint8Array[] = [];
+  #bufferPool: Uint8Array[] = [];
   #durable: Position;
   /** The last entry of the write in progress or the last write. */
   #written: LogPoint;
@@ -104,7 +104,7 @@ export class Wal {
     return (this.#disk.freeBytes?.() ?? Infinity) - this.#filler.segmentBytes;
   }
 
-  measureRoom(): DiskRoom {
+  measureRoom(): DiskCapacity {
     return measureRoom(this.#disk, this.#segmentBytes);
   }
 
@@ -131,7 +131,7 @@ export class Wal {
     this.#batchBytesMax = options.batchBytesMax ?? 8 * mebibyte;
     const { active } = start;
     this.#active = active;
-    this.#older = [...start.older];
+    this.#olderSegments = [...start.older];
     this.#hardState = start.hardState;
     this.#last = start.last;
     this.#written = start.last;
@@ -242,7 +242,7 @@ export class Wal {
 
   /** Returns whether any segment contains, or is about to contain, an entry at or below `index`. */
   holds(index: number): boolean {
-    const parts = [...this.#older, this.#active, ...this.#queue];
+    const parts = [...this.#olderSegments, this.#active, ...this.#queue];
     return parts.some(({ indexMin }) => indexMin <= index);
   }
 
@@ -256,15 +256,15 @@ export class Wal {
     const isStarting = this.#durable.sequence < this.#active.sequence;
     if (isStarting || this.#queue.some(({ startsSegment }) => startsSegment)) return undefined;
     if (open.some(({ indexMin }) => indexMin <= index)) {
-      const batch = new Batch(this.#last, this.#spares.pop());
+      const batch = new Batch(this.#last, this.#bufferPool.pop());
       batch.startsSegment = true;
       batch.onDurable.push(ready);
       this.#queue.push(batch);
       this.#startNext();
       return undefined;
     }
-    const last = this.#older.findLastIndex(({ indexMin }) => indexMin <= index);
-    return Math.max(index, ...this.#older.slice(0, last + 1).map(({ indexMax }) => indexMax));
+    const last = this.#olderSegments.findLastIndex(({ indexMin }) => indexMin <= index);
+    return Math.max(index, ...this.#olderSegments.slice(0, last + 1).map(({ indexMax }) => indexMax));
   }
 
   get isReleasing(): boolean {
@@ -274,7 +274,7 @@ export class Wal {
   /** Returns how many segments {@link release} would delete. */
   releasable(index: number): number {
     let count = 0;
-    for (const { sequence, indexMax } of this.#older) {
+    for (const { sequence, indexMax } of this.#olderSegments) {
       // The hard state in this segment is still needed until the header of the next segment, which contains it, is
       // durable.
       if (indexMax > index || sequence >= this.#durable.sequence) break;
@@ -286,7 +286,7 @@ export class Wal {
   /** Deletes the segments that contain only entries up to `index`. */
   release(index: number, done: () => void = () => {}): void {
     if (this.#isClosed) return;
-    const released = this.#older.splice(0, this.releasable(index));
+    const released = this.#olderSegments.splice(0, this.releasable(index));
     if (released.length === 0) {
       done();
       return;
@@ -315,7 +315,7 @@ export class Wal {
     if (open !== undefined && (open.isEmpty || open.length + bytes <= bytesMax)) {
       return open;
     }
-    const batch = new Batch(this.#last, this.#spares.pop());
+    const batch = new Batch(this.#last, this.#bufferPool.pop());
     this.#queue.push(batch);
     return batch;
   }
@@ -381,8 +381,8 @@ export class Wal {
     const { sequence, end } = this.#active;
     this.#inFlight = undefined;
     this.#durable = { sequence, offset: end };
-    if (this.#spares.length < sparesMax && batch.bytes.length <= spareBytesMax) {
-      this.#spares.push(batch.bytes);
+    if (this.#bufferPool.length < pooledBuffersMax && batch.bytes.length <= pooledBytesMax) {
+      this.#bufferPool.push(batch.bytes);
     }
     // Start the next write first, so that the disk is not idle during the callbacks.
     this.#startNext();
@@ -421,9 +421,9 @@ export class Wal {
     const { file, sequence } = prepared;
     this.#active.file.close();
     const { sequence: full, indexMin, indexMax } = this.#active;
-    this.#older.push({ sequence: full, indexMin, indexMax });
+    this.#olderSegments.push({ sequence: full, indexMin, indexMax });
     // Entries past the end of the log were overwritten, so no snapshot needs to cover them.
-    for (const one of this.#older) one.indexMax = Math.min(one.indexMax, this.#written.index);
+    for (const one of this.#olderSegments) one.indexMax = Math.min(one.indexMax, this.#written.index);
     this.#active = { sequence, indexMin: Infinity, indexMax: 0, file, size: file.size(), end: 0 };
     this.#filler.prepare(next + 1);
     return true;

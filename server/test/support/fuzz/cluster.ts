@@ -20,8 +20,8 @@ import { tightLimits } from '../tight-limits.ts';
 const kibibyte = 1024;
 const clusterId = '4711';
 /** The id of a peer that is not a member. */
-export const strangerId = '999';
-const strangerAddress = 'x:2380';
+export const nonMemberId = '999';
+const nonMemberAddress = 'x:2380';
 
 interface Host {
   readonly record: MemberRecord;
@@ -61,12 +61,12 @@ export class FuzzedCluster {
       failure: undefined,
     }));
     for (const host of this.hosts) this.#start(host);
-    this.#foreignPeer = this.#network.host(strangerAddress, new SimClock(this.time));
+    this.#foreignPeer = this.#network.host(nonMemberAddress, new SimClock(this.time));
     this.#foreignPeer.accept((link) => ({
       opened: () => {},
       frame: (bytes) => {
         if (decodeFrame(bytes).type !== 'hello') return;
-        link.send(encodeFrame({ type: 'welcome', self: this.introduction(strangerId) }));
+        link.send(encodeFrame({ type: 'welcome', self: this.introduction(nonMemberId) }));
         for (const reply of this.replies) link.send(reply);
       },
       drained: () => {},
@@ -165,7 +165,7 @@ export class FuzzedCluster {
       memberId,
       directoryId: `directory of ${name}`,
       name,
-      peerAddress: record?.peerAddress ?? strangerAddress,
+      peerAddress: record?.peerAddress ?? nonMemberAddress,
       clientAddress: 'x:2379',
       fresh: false,
       // The foreign peer claims a newer version.

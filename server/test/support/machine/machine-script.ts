@@ -16,7 +16,7 @@ import {
 } from '../../../src/core/model.ts';
 import { type HubStream, WatchHub } from '../../../src/core/watch/watch-hub.ts';
 import { range } from '../store-requests.ts';
-import { rightsOf } from './rights.ts';
+import { permissionsOf } from './rights.ts';
 import { operationOf, parseCompare, putOf, splitList } from './txn.ts';
 import { describePairs, describeReply } from './words.ts';
 
@@ -58,7 +58,7 @@ export class MachineScript {
 
   readonly run = (command: Command): Iterable<string> => {
     this.#lines.length = 0;
-    const verb = this.#verbs[command.verb] ?? command.fail(`unknown verb "${command.verb}"`);
+    const verb = this.#commands[command.verb] ?? command.fail(`unknown verb "${command.verb}"`);
     verb(command);
     while (this.#hub.hasWork) this.#hub.work();
     return [...this.#lines];
@@ -94,7 +94,7 @@ export class MachineScript {
     return { user, authRevision: Number(revision ?? this.#machine.auth.state.revision) };
   }
 
-  readonly #verbs: Readonly<Record<string, (command: Command) => void>> = {
+  readonly #commands: Readonly<Record<string, (command: Command) => void>> = {
     /** `put KEY VALUE [lease=ID] [ignore=value,lease]`. Mutations also take `once=CLIENT/SEQUENCE/ACKED` and `as=USER`. */
     put: (command) => {
       const request = putOf(command.word('a key'), command.maybeWord() ?? '', {
@@ -204,7 +204,7 @@ export class MachineScript {
       this.#apply({ type: 'raiseClusterVersion', version });
     },
     rights: (command) => {
-      this.#apply({ type: 'auth', change: rightsOf(command) }, command);
+      this.#apply({ type: 'auth', change: permissionsOf(command) }, command);
       const { enabled, revision } = this.#machine.auth.state;
       this.#print(`  rights ${enabled ? 'enforced' : 'not enforced'}, auth revision ${revision}`);
     },

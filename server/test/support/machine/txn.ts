@@ -54,9 +54,9 @@ export function operationOf(text: string): TxnOperation {
     const success = splitList(operations).map(operationOf);
     return { type: 'txn', request: { compares, success, failure: [] } };
   }
-  const [verb, key = '', value = '', revision = '0'] = text.split(/\s+/);
+  const [command, key = '', value = '', revision = '0'] = text.split(/\s+/);
   const at = { key: key as ByteString, rangeEnd: emptyBytes };
-  switch (verb) {
+  switch (command) {
     case 'put':
       return { type: 'put', request: putOf(key, value) };
     case 'keep':

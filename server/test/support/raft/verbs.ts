@@ -10,7 +10,7 @@ import { RaftWorld, worldDefaults } from './world.ts';
 /** With this seed no member has a short election timeout, so members campaign only on request. */
 const quietSeed = 3629;
 
-type Verb = (script: RaftScript, command: Command) => void;
+type CommandDefinition = (script: RaftScript, command: Command) => void;
 
 /** Runs the commands of a golden script on a {@link RaftWorld}. The first command must be `cluster`. */
 export class RaftScript {
@@ -20,7 +20,7 @@ export class RaftScript {
   #world: RaftWorld | undefined;
 
   readonly run = (command: Command): string[] => {
-    const verb = verbs[command.verb] ?? command.fail(`unknown verb "${command.verb}"`);
+    const verb = commands[command.verb] ?? command.fail(`unknown verb "${command.verb}"`);
     this.lines = [];
     verb(this, command);
     return this.lines;
@@ -69,7 +69,7 @@ export class RaftScript {
   }
 }
 
-const verbs: Readonly<Record<string, Verb>> = {
+const commands: Readonly<Record<string, CommandDefinition>> = {
   /** `cluster voters=1,2,3 [learners=4] [preVote=off] [checkQuorum=off] [setting=n]`; settings of RaftOptions. */
   cluster: (script, command) => script.begin(command),
 

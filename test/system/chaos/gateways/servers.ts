@@ -17,7 +17,7 @@ export const root = { name: 'root', password: 'secret' };
 /** Of the gateways, and of the members of etcd. */
 const serverCount = 3;
 /** Concurrent writes of {@link GatewayServers.writeUntil}. */
-const writesAtOnce = 50;
+const concurrentWrites = 50;
 
 const flags = [
   // The default of etcd. A shorter interval would hide missing progress requests of the gateways.
@@ -124,7 +124,7 @@ export class GatewayServers extends Deployment<EtcdProcess> {
       }
     };
     try {
-      await Promise.all(Array.from({ length: writesAtOnce }, (_, at) => write(at)));
+      await Promise.all(Array.from({ length: concurrentWrites }, (_, at) => write(at)));
     } finally {
       client.close();
     }

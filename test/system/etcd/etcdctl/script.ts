@@ -321,7 +321,7 @@ const cluster: readonly ShellCommand[] = [
 const asRoot = 'etcdctl --user root:secret';
 const asAda = 'etcdctl --user ada:hers';
 
-const rights: readonly ShellCommand[] = [
+const permissions: readonly ShellCommand[] = [
   fails('etcdctl auth enable', 'etcdserver: root user does not exist'),
   prints("etcdctl user add root --new-user-password='secret'", 'User root created'),
   fails('etcdctl user add root:again --interactive=false', 'etcdserver: user name already exists'),
@@ -406,6 +406,6 @@ export const script: Readonly<Record<string, readonly ShellCommand[]>> = {
   history,
   'locks and elections': locks,
   'the cluster': cluster,
-  rights,
+  rights: permissions,
   'members and backups': membersAndBackups,
 };

@@ -132,9 +132,9 @@ async function removeFirst(cluster: StoreCluster): Promise<void> {
   const { fleet } = cluster;
   const first = fleet.guest(1);
   await cluster.order(`member remove ${first.name}`);
-  for (const verb of ['health', 'status']) {
-    await cluster.check(`${verb} --cluster passes with a removed member's endpoint`, async () =>
-      assertSucceeded(await cluster.lockstep(`${verb} --cluster`)),
+  for (const command of ['health', 'status']) {
+    await cluster.check(`${command} --cluster passes with a removed member's endpoint`, async () =>
+      assertSucceeded(await cluster.lockstep(`${command} --cluster`)),
     );
   }
   await first.run('rm -r /var/lib/lockstep');

@@ -106,8 +106,8 @@ export async function* previewAgent(
       why ? `not possible because ${why}` : 'a new kernel would get a trial boot',
     );
   }
-  const rivals = await findRivals({ ...context, installs: install !== undefined });
-  yield finding('rivals', rivals, ...(rivals.length === 0 ? ['none found'] : rivals));
+  const conflicts = await findRivals({ ...context, installs: install !== undefined });
+  yield finding('rivals', conflicts, ...(conflicts.length === 0 ? ['none found'] : conflicts));
   const operator = new Operator(client, { by: 'agent' });
   const red = yield* policyFindings(operator, host, options);
   const facts: HostFacts = {

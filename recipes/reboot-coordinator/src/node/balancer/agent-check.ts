@@ -21,7 +21,7 @@ export interface AgentCheckOptions {
 
 export const agentCheckPort = 2382;
 /** HAProxy probes every two seconds by default. */
-export const askedWithinMs = 30_000;
+export const probedWithinMs = 30_000;
 const addressesMax = 1_000;
 const socketsMax = 1_000;
 const closeMsMax = 5_000;
@@ -74,26 +74,26 @@ export class AgentCheck {
 
   /** The addresses of the load balancers that have probed recently. */
   get balancers(): string[] {
-    return this.#lately().map(([address]) => address);
+    return this.#recentSources().map(([address]) => address);
   }
 
   /** The addresses that those load balancers use to reach this host. */
   get ownAddresses(): string[] {
-    return [...new Set(this.#lately().map(([, { at }]) => at))];
+    return [...new Set(this.#recentSources().map(([, { at }]) => at))];
   }
 
   /** The addresses of the load balancers that have received the current state. */
   get informed(): string[] {
-    return this.#lately().flatMap(([address, { isInformed }]) => (isInformed ? [address] : []));
+    return this.#recentSources().flatMap(([address, { isInformed }]) => (isInformed ? [address] : []));
   }
 
-  #lately(): [string, ProbeSource][] {
+  #recentSources(): [string, ProbeSource][] {
     this.#forgetSilent();
     return [...this.#probeSources].filter(([, { hasRepeated }]) => hasRepeated);
   }
 
   #forgetSilent(): void {
-    const before = this.#now() - askedWithinMs;
+    const before = this.#now() - probedWithinMs;
     for (const [address, { askedAt }] of this.#probeSources)
       if (askedAt < before) this.#probeSources.delete(address);
   }

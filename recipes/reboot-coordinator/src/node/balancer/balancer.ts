@@ -26,7 +26,7 @@ export interface Balancer {
 }
 
 /** An open request, or a connection that may carry one. */
-export interface Work {
+export interface OpenRequest {
   /** Stable for as long as the request is open. */
   readonly id: string;
   /** A description in the plural, such as `requests to web/web-1`. */
@@ -34,28 +34,28 @@ export interface Work {
 }
 
 /** A clock that tests can replace. */
-export interface Time {
+export interface PollClock {
   now(): number;
   /** Also resolves when the signal aborts. */
   pause(ms: number, signal: AbortSignal): Promise<unknown>;
 }
 
-export const realTime: Time = {
+export const realTime: PollClock = {
   now: () => performance.now(),
   pause: (ms, signal) => sleep(ms, undefined, { signal }).catch(() => {}),
 };
 
-export interface Wait {
-  readonly time: Time;
+export interface PollOptions {
+  readonly time: PollClock;
   readonly withinMs: number;
   readonly signal: AbortSignal;
   readonly everyMs?: number;
 }
 
 /** Returns false on timeout or if the signal aborts. */
-export async function until(
+export async function pollUntil(
   isMet: () => boolean | Promise<boolean>,
-  { time, withinMs, signal, everyMs = 500 }: Wait,
+  { time, withinMs, signal, everyMs = 500 }: PollOptions,
 ): Promise<boolean> {
   const end = time.now() + withinMs;
   while (!signal.aborted) {

@@ -29,7 +29,7 @@ export async function connectionsTo(
   const all = await socketsOf(join(proc, 'self')).catch((error: Error) => {
     throw new Error(`cannot list connections: ${error.message}`, { cause: error });
   });
-  return open(all.filter(({ port }) => ports.includes(port)));
+  return openConnections(all.filter(({ port }) => ports.includes(port)));
 }
 
 /** @throws Error if the sockets cannot be listed. */
@@ -45,10 +45,10 @@ export async function containerConnections(
 ): Promise<Connection[]> {
   // Loopback connections inside a container come from its own processes.
   const remote = balancers.filter((address) => !isLoopback(address));
-  const containers = remote.length === 0 ? [] : await otherNetworks(proc);
+  const containers = remote.length === 0 ? [] : await otherNamespaces(proc);
   // A process may end at any time.
   const lists = await Promise.all(containers.map((one) => socketsOf(one).catch(() => [])));
-  return open(lists.flatMap(acceptedIn).filter(({ from }) => remote.includes(from)));
+  return openConnections(lists.flatMap(acceptedIn).filter(({ from }) => remote.includes(from)));
 }
 
 export function isLoopback(address: string): boolean {
@@ -60,7 +60,7 @@ export function plainAddress(address: string): string {
   return address.replace(/^::ffff:(?=.*\.)/, '');
 }
 
-function open(sockets: readonly TcpSocket[]): Connection[] {
+function openConnections(sockets: readonly TcpSocket[]): Connection[] {
   return sockets
     .filter(({ state }) => state !== listening && !finishedStates.includes(state))
     .map(({ id, from, port }) => ({ id, from, port }));
@@ -76,7 +76,7 @@ function acceptedIn(sockets: readonly TcpSocket[]): TcpSocket[] {
 }
 
 /** Returns the `/proc` directory of one process from each of the other network namespaces. */
-async function otherNetworks(proc: string): Promise<string[]> {
+async function otherNamespaces(proc: string): Promise<string[]> {
   const networkOf = (name: string) => readlink(join(proc, name, 'ns/net')).catch(() => undefined);
   const ids = (await readdir(proc)).filter((name) => /^\d+$/.test(name));
   const found = new Map(

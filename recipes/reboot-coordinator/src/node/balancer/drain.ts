@@ -2,24 +2,24 @@
 import type { OnWait } from '../../agent/host.ts';
 import { durationText } from '../../policy/duration-text.ts';
 import { namesText } from '../host/sentence.ts';
-import { type Time, until, type Work } from './balancer.ts';
+import { type PollClock, pollUntil, type OpenRequest } from './balancer.ts';
 
-export interface WorkWatch {
+export interface RequestWatch {
   /** @throws Error if the requests cannot be listed. */
-  readonly list: () => Promise<readonly Work[]>;
-  readonly time: Time;
+  readonly list: () => Promise<readonly OpenRequest[]>;
+  readonly time: PollClock;
   readonly signal: AbortSignal;
 }
 
 /** A health check keeps a connection open for a moment, and HAProxy forgets the drain for two seconds after a reload. */
-const passingMs = 5_000;
+const transientMs = 5_000;
 
 /**
  * Waits until no requests are open.
  * @returns the IDs of long-lived requests, which stayed open from the start until the deadline.
  */
-export async function awaitWork(
-  { list, time, signal }: WorkWatch,
+export async function awaitRequests(
+  { list, time, signal }: RequestWatch,
   { withinMs, onWait, log }: { withinMs: number; onWait: OnWait; log: (line: string) => void },
 ): Promise<ReadonlySet<string>> {
   let open = await list();
@@ -29,32 +29,32 @@ export async function awaitWork(
     open = await list();
     return open.length === 0;
   };
-  await onWait({ what: workText(open), ms: withinMs });
-  if (!(await until(isIdle, { time, withinMs, signal })) && !signal.aborted)
+  await onWait({ what: requestsText(open), ms: withinMs });
+  if (!(await pollUntil(isIdle, { time, withinMs, signal })) && !signal.aborted)
     log(
-      `the drain timed out after ${durationText(withinMs)} waiting for ${workText(open)}; continuing anyway`,
+      `the drain timed out after ${durationText(withinMs)} waiting for ${requestsText(open)}; continuing anyway`,
     );
   return new Set(open.map(({ id }) => id).filter((id) => first.has(id)));
 }
 
 /** Returns undefined as soon as only the long-lived requests remain open. */
 export async function whyInUse(
-  { list, time, signal }: WorkWatch,
+  { list, time, signal }: RequestWatch,
   endless: ReadonlySet<string>,
 ): Promise<string | undefined> {
-  let others: readonly Work[] = [];
+  let others: readonly OpenRequest[] = [];
   const isIdle = async (): Promise<boolean> => {
     others = (await list()).filter(({ id }) => !endless.has(id));
     return others.length === 0;
   };
-  if (await until(isIdle, { time, withinMs: passingMs, signal })) return undefined;
+  if (await pollUntil(isIdle, { time, withinMs: transientMs, signal })) return undefined;
   return signal.aborted
     ? 'aborted'
-    : `the host is still in use after the drain: ${workText(others)}`;
+    : `the host is still in use after the drain: ${requestsText(others)}`;
 }
 
 /** `2 requests to web/web-1, 1 connection to port 8080 from 10.0.0.1` */
-function workText(all: readonly Work[]): string {
+function requestsText(all: readonly OpenRequest[]): string {
   const counts = new Map<string, number>();
   for (const { what } of all) counts.set(what, (counts.get(what) ?? 0) + 1);
   return namesText(

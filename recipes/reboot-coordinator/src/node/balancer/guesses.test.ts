@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { virtualTime } from '../../../test/support/virtual-time.ts';
-import { Guesses } from './guesses.ts';
+import { InferredHaproxy } from './guesses.ts';
 
 const { signal } = new AbortController();
 const onWait = async () => {};
@@ -19,7 +19,7 @@ function hostWith(hearsAt: Record<string, number>, { isDrained = false, notes = 
       return this.balancers.filter((one) => time.ms >= world.hearsAt[one]);
     },
   };
-  const guesses = new Guesses({
+  const guesses = new InferredHaproxy({
     ...{ check, agentPort: 2382, port: 1, isDrained, time },
     notes: {
       has: (name) => world.notes.has(name),

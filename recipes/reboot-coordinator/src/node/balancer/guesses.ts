@@ -7,59 +7,59 @@ import { formatAddress } from '@lockstep/client/internal';
 import type { CheckResult, OnWait, Rotation } from '../../agent/host.ts';
 import { durationText } from '../../policy/duration-text.ts';
 import { type CheckContext, parseCheck, runChecks } from '../host/checks.ts';
-import { type AgentCheck, askedWithinMs } from './agent-check.ts';
-import { type Balancer, type Time, until } from './balancer.ts';
+import { type AgentCheck, probedWithinMs } from './agent-check.ts';
+import { type Balancer, type PollClock, pollUntil } from './balancer.ts';
 import { type Connection, isLoopback } from './connections.ts';
 
 /** Flags that survive agent restarts and reboots. */
-export interface Notes {
+export interface PersistentFlags {
   has(name: string): boolean;
   keep(name: string, is: boolean): Promise<void>;
 }
 
-export interface GuessOptions {
+export interface InferredHaproxyOptions {
   readonly check: Pick<AgentCheck, 'balancers' | 'informed' | 'ownAddresses'>;
   readonly agentPort: number;
   /** The port of the service. */
   readonly port: number;
   /** Whether an earlier run of the agent has begun a drain. */
   readonly isDrained: boolean;
-  readonly notes: Notes;
-  readonly time: Time;
+  readonly notes: PersistentFlags;
+  readonly time: PollClock;
   /** Returns the connections to the port, and those of the balancers into containers. */
   readonly connections: () => Promise<readonly Connection[]>;
 }
 
 /** Whether balancers were sending requests before the last drain. */
-const requestsNote = 'had-requests';
+const requestsFlag = 'had-requests';
 /** Sample often, because a request is only visible while it is open. */
-const glanceMs = 50;
+const sampleEveryMs = 50;
 const trafficMs = 3_000;
 /** Several load balancers may probe from the same address. */
 const settleMs = 3_000;
 
-export class Guesses implements Balancer {
-  readonly #options: GuessOptions;
+export class InferredHaproxy implements Balancer {
+  readonly #options: InferredHaproxyOptions;
   readonly #startedAt: number;
-  readonly #askedNote: string;
+  readonly #probedFlag: string;
   #hasHadBalancer = false;
   /** Whether a load balancer may have noticed the drain. */
-  #mayBeKnown: boolean;
+  #mayHaveSeenDrain: boolean;
   #hadRequests: boolean;
   /** Whether the undrain must see a request, because there were some before the update. */
   #awaitsRequest: boolean;
 
-  constructor(options: GuessOptions) {
+  constructor(options: InferredHaproxyOptions) {
     this.#options = options;
     this.#startedAt = options.time.now();
-    this.#askedNote = `asked-on-${options.agentPort}`;
-    this.#mayBeKnown = options.isDrained;
-    this.#hadRequests = options.isDrained && options.notes.has(requestsNote);
+    this.#probedFlag = `asked-on-${options.agentPort}`;
+    this.#mayHaveSeenDrain = options.isDrained;
+    this.#hadRequests = options.isDrained && options.notes.has(requestsFlag);
     this.#awaitsRequest = this.#hadRequests;
   }
 
   noteBalancer(): Promise<void> {
-    return this.#options.notes.keep(this.#askedNote, true);
+    return this.#options.notes.keep(this.#probedFlag, true);
   }
 
   /** Fails if the agent checks have stopped, as they do after `disable agent` in HAProxy. */
@@ -86,18 +86,18 @@ export class Guesses implements Balancer {
       this.#hasHadBalancer = true;
       return undefined;
     }
-    if (time.now() >= this.#startedAt + askedWithinMs)
-      this.#hasHadBalancer ||= notes.has(this.#askedNote);
+    if (time.now() >= this.#startedAt + probedWithinMs)
+      this.#hasHadBalancer ||= notes.has(this.#probedFlag);
     return this.#hasHadBalancer
-      ? `no agent checks received on port ${port} for ${durationText(askedWithinMs)}; HAProxy is down or no longer uses this server`
+      ? `no agent checks received on port ${port} for ${durationText(probedWithinMs)}; HAProxy is down or no longer uses this server`
       : `no agent checks received on port ${port}; add "agent-check agent-port ${port}" to the HAProxy configuration and open that port`;
   }
 
   /** Call this before draining a host that is serving. */
   async noteTraffic(signal: AbortSignal): Promise<void> {
     // HAProxy keeps one connection to an idle server.
-    this.#hadRequests = await this.#sees(2, trafficMs, signal);
-    await this.#options.notes.keep(requestsNote, this.#hadRequests);
+    this.#hadRequests = await this.#seesConnections(2, trafficMs, signal);
+    await this.#options.notes.keep(requestsFlag, this.#hadRequests);
   }
 
   /** Makes the undrain wait for a request, as it does after a reboot. */
@@ -106,23 +106,23 @@ export class Guesses implements Balancer {
   }
 
   async awaitDrain(signal: AbortSignal, onWait: OnWait): Promise<string | undefined> {
-    await onWait({ what: 'HAProxy to notice the drain', ms: askedWithinMs + 2 * settleMs });
+    await onWait({ what: 'HAProxy to notice the drain', ms: probedWithinMs + 2 * settleMs });
     const why = await this.#untilInformed(signal);
-    this.#mayBeKnown ||= why === undefined || signal.aborted;
+    this.#mayHaveSeenDrain ||= why === undefined || signal.aborted;
     if (why === undefined) await this.#options.time.pause(settleMs, signal);
     return why;
   }
 
   async awaitReturn(signal: AbortSignal): Promise<string | undefined> {
-    if (!this.#mayBeKnown) return undefined;
+    if (!this.#mayHaveSeenDrain) return undefined;
     const why = await this.#untilInformed(signal);
     if (why !== undefined) return why;
     // HAProxy keeps sending agent checks to a server that fails its health check, for example
     // because of a firewall.
-    if (this.#awaitsRequest && !(await this.#sees(1, askedWithinMs, signal)))
+    if (this.#awaitsRequest && !(await this.#seesConnections(1, probedWithinMs, signal)))
       return `traffic to port ${this.#options.port} has not resumed since the drain; check why HAProxy marks this server as down`;
     this.#awaitsRequest = false;
-    this.#mayBeKnown = false;
+    this.#mayHaveSeenDrain = false;
     return undefined;
   }
 
@@ -131,19 +131,19 @@ export class Guesses implements Balancer {
     const areInformed = (): boolean =>
       check.informed.length > 0 && check.informed.length === check.balancers.length;
     // By then, every load balancer has either probed or been forgotten.
-    if (await until(areInformed, { time, withinMs: askedWithinMs + settleMs, signal }))
+    if (await pollUntil(areInformed, { time, withinMs: probedWithinMs + settleMs, signal }))
       return undefined;
     return (await this.whyUndrainable()) ?? 'aborted';
   }
 
   /** Returns whether any one load balancer is seen using at least this many connections. */
-  #sees(count: number, withinMs: number, signal: AbortSignal): Promise<boolean> {
+  #seesConnections(count: number, withinMs: number, signal: AbortSignal): Promise<boolean> {
     const { check, connections, time } = this.#options;
     const seen = new Map(check.balancers.map((address) => [address, new Set<string>()]));
     const isSeen = async (): Promise<boolean> => {
       for (const { from, id } of await connections()) seen.get(from)?.add(id);
       return [...seen.values()].some(({ size }) => size >= count);
     };
-    return until(isSeen, { time, withinMs, signal, everyMs: glanceMs }).catch(() => false);
+    return pollUntil(isSeen, { time, withinMs, signal, everyMs: sampleEveryMs }).catch(() => false);
   }
 }

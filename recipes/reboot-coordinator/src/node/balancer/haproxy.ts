@@ -1,21 +1,21 @@
 /** Tracks HAProxy's state through its stats pages. */
 import { formatAddress } from '@lockstep/client/internal';
 import type { Backend, Backends, CheckResult, OnWait, Rotation } from '../../agent/host.ts';
-import { shownPage } from '../../policy/records/settings.ts';
+import { maskPassword } from '../../policy/records/settings.ts';
 import type { CheckContext } from '../host/checks.ts';
 import { namesText } from '../host/sentence.ts';
-import { type Balancer, type Time, until, type Work } from './balancer.ts';
+import { type Balancer, type PollClock, pollUntil, type OpenRequest } from './balancer.ts';
 import { type Connection, isLoopback } from './connections.ts';
 import {
   isHeldByOperator,
-  type OwnNames,
+  type HostIdentity,
   ownRows,
   rowName,
   rowText,
-  sharingOf,
+  capacityOf,
   stateOfRow,
 } from './own-rows.ts';
-import { portOfPage, type Reading, type ServerRow } from './statistics-page.ts';
+import { portOfPage, type PageResult, type ServerRow } from './statistics-page.ts';
 
 /**
  * How the host takes itself out of rotation. With a drain command or the health port, the mechanism
@@ -27,7 +27,7 @@ export type DrainMethod =
 
 export interface HaproxyOptions {
   readonly pages: readonly string[];
-  readonly own: () => OwnNames;
+  readonly own: () => HostIdentity;
   readonly drainMethod: DrainMethod;
   /** Returns the addresses that send agent checks. */
   readonly probeSources: () => readonly string[];
@@ -36,13 +36,13 @@ export interface HaproxyOptions {
    * ceases to be a backend's last server.
    */
   readonly onChange: () => void;
-  readonly time: Time;
-  readonly read: (page: string, signal: AbortSignal) => Promise<Reading>;
+  readonly time: PollClock;
+  readonly read: (page: string, signal: AbortSignal) => Promise<PageResult>;
   readonly connections: (ports: readonly number[]) => Promise<readonly Connection[]>;
 }
 
 /** This host's rows on all stats pages, or why they are unknown. */
-type View =
+type StatsView =
   | { readonly kind: 'seen'; readonly rows: readonly OwnRow[]; readonly from: readonly string[] }
   | { readonly kind: 'unreadable' | 'unlisted'; readonly why: string };
 
@@ -63,19 +63,19 @@ interface OwnRow extends ServerRow {
 const freshMsPerRow = 50;
 const freshMsMax = 50_000;
 /** HAProxy probes the agent every two seconds, unless `agent-inter` says otherwise. */
-const hearsWithinMs = 60_000;
+const noticesWithinMs = 60_000;
 const returnsWithinMs = 10_000;
 /** A stats page may be briefly unreachable while HAProxy restarts. */
-const unseenMsMax = 3_000;
+const readRetryMsMax = 3_000;
 /** Matches a typical `timeout server`. */
-const newForMs = 30_000;
+const recentRequestMs = 30_000;
 const agentFailures = ['L4CON', 'L4TOUT', 'L7TOUT', 'SOCKERR'];
 
 export class Haproxy implements Balancer {
   readonly #options: HaproxyOptions;
   /** Each row's cumulative request count during a drain. */
   readonly #totals = new Map<string, { readonly total: number; readonly grewAt: number }>();
-  #last: { readonly view: View; readonly freshUntil: number } | undefined;
+  #last: { readonly view: StatsView; readonly freshUntil: number } | undefined;
 
   constructor(options: HaproxyOptions) {
     this.#options = options;
@@ -86,7 +86,7 @@ export class Haproxy implements Balancer {
     if (view.kind !== 'seen') return { isGreen: false, why: view.why };
     const shared = view.rows.filter((row) => row.shared.length > 0);
     const rows = shared.length > 0 ? shared : view.rows;
-    const result = unless(rows.filter((row) => stateOfRow(row) !== 'serving'));
+    const result = failIfAny(rows.filter((row) => stateOfRow(row) !== 'serving'));
     return rows.some(isHeldByOperator) ? { ...result, isHeld: true } : result;
   }
 
@@ -97,36 +97,36 @@ export class Haproxy implements Balancer {
   async check({ signal }: CheckContext, isDrained: boolean): Promise<CheckResult> {
     const view = isDrained ? undefined : await this.#recent(signal);
     const rows = view?.kind === 'seen' ? view.rows : [];
-    return unless(rows.filter((row) => stateOfRow(row) === 'down'));
+    return failIfAny(rows.filter((row) => stateOfRow(row) === 'down'));
   }
 
   async whyUndrainable(signal: AbortSignal): Promise<string | undefined> {
     return this.#whyUndrainable(await this.#recent(signal));
   }
 
-  #whyUndrainable(view: View): string | undefined {
+  #whyUndrainable(view: StatsView): string | undefined {
     const { drainMethod } = this.#options;
     if (view.kind !== 'seen') return view.why;
     const rows = view.rows.filter((row) => this.#mustDrain(row));
     if (drainMethod.by === 'nothing' && rows.length > 0)
       return 'the agent has no way to take this host out of rotation in HAProxy; start it with --serves';
     if (drainMethod.by !== 'agent-check') return undefined;
-    const deaf = rows.find(({ agent }) => agent === '');
-    if (deaf !== undefined) {
+    const unchecked = rows.find(({ agent }) => agent === '');
+    if (unchecked !== undefined) {
       const line = `agent-check agent-port ${drainMethod.port}`;
-      return `HAProxy at ${deaf.at} has no agent check for ${rowName(deaf)}; add "${line}" to that server`;
+      return `HAProxy at ${unchecked.at} has no agent check for ${rowName(unchecked)}; add "${line}" to that server`;
     }
-    const cut = rows.find(({ agent }) => agentFailures.includes(agent));
+    const unreachable = rows.find(({ agent }) => agentFailures.includes(agent));
     return (
-      cut &&
-      `HAProxy at ${cut.at} cannot reach the agent (${cut.agent}); open port ${drainMethod.port}`
+      unreachable &&
+      `HAProxy at ${unreachable.at} cannot reach the agent (${unreachable.agent}); open port ${drainMethod.port}`
     );
   }
 
   /** A backend's only host is drained from it only if HAProxy sends it agent checks anyway. */
   #mustDrain({ shared, agent }: OwnRow): boolean {
-    const isAsked = agent !== '' && !agentFailures.includes(agent);
-    return shared.length > 0 || (isAsked && this.#options.drainMethod.by === 'agent-check');
+    const isProbed = agent !== '' && !agentFailures.includes(agent);
+    return shared.length > 0 || (isProbed && this.#options.drainMethod.by === 'agent-check');
   }
 
   /**
@@ -134,7 +134,7 @@ export class Haproxy implements Balancer {
    * page an error.
    */
   async backends(signal: AbortSignal, mustAnswer: boolean): Promise<Backends> {
-    const view = await (mustAnswer ? this.#readPatiently(signal) : this.#read(signal));
+    const view = await (mustAnswer ? this.#readWithRetry(signal) : this.#read(signal));
     if (mustAnswer && view.kind === 'unreadable') return { fault: view.why };
     return backendsIn(view);
   }
@@ -142,18 +142,18 @@ export class Haproxy implements Balancer {
   async awaitDrain(signal: AbortSignal, onWait: OnWait): Promise<string | undefined> {
     const { time, drainMethod } = this.#options;
     this.#totals.clear();
-    let view: View | undefined;
+    let view: StatsView | undefined;
     const inUse = (): OwnRow[] =>
       view?.kind === 'seen'
         ? view.rows.filter((row) => stateOfRow(row) === 'serving' && this.#mustDrain(row))
         : [];
     const isDecided = async (): Promise<boolean> => {
-      view = await this.#readPatiently(signal);
+      view = await this.#readWithRetry(signal);
       return inUse().length === 0;
     };
     if (!(await isDecided())) {
-      await onWait({ what: 'HAProxy to notice the drain', ms: hearsWithinMs });
-      await until(isDecided, { time, withinMs: hearsWithinMs, signal });
+      await onWait({ what: 'HAProxy to notice the drain', ms: noticesWithinMs });
+      await pollUntil(isDecided, { time, withinMs: noticesWithinMs, signal });
     }
     if (view !== undefined && view.kind !== 'seen') return view.why;
     if (inUse().length === 0) return undefined;
@@ -165,7 +165,7 @@ export class Haproxy implements Balancer {
   /** Never fails, because {@link rotation} keeps the host from counting as up. */
   async awaitReturn(signal: AbortSignal): Promise<undefined> {
     const isBack = async (): Promise<boolean> => (await this.rotation(signal, true)).isGreen;
-    await until(isBack, { time: this.#options.time, withinMs: returnsWithinMs, signal });
+    await pollUntil(isBack, { time: this.#options.time, withinMs: returnsWithinMs, signal });
     return undefined;
   }
 
@@ -173,16 +173,16 @@ export class Haproxy implements Balancer {
    * Returns the requests that a reboot would interrupt. @throws Error if a stats page cannot be
    * read.
    */
-  async openWork(signal: AbortSignal): Promise<Work[]> {
+  async openWork(signal: AbortSignal): Promise<OpenRequest[]> {
     const ports = this.#portsOf(this.#last?.view);
     // List the sockets before reading the stats page, so that a connection that closes in between
     // can't mask another.
     const sockets = await this.#options.connections(ports);
-    const view = await this.#readPatiently(signal);
+    const view = await this.#readWithRetry(signal);
     if (view.kind !== 'seen') throw new Error(view.why);
-    const ofRows = view.rows.flatMap((row): Work[] => {
+    const ofRows = view.rows.flatMap((row): OpenRequest[] => {
       const key = `${row.at} ${rowName(row)}`;
-      const open = numbered(
+      const open = numberRequests(
         this.#generationOf(key, row),
         row.requests,
         `requests to ${rowName(row)}`,
@@ -195,12 +195,12 @@ export class Haproxy implements Balancer {
       return [...open, { id: `${key} ${this.#options.time.now()}`, what }];
     });
     // After a reload, the old process finishes its requests, which no page shows.
-    const asks = (address: string): boolean => this.#options.probeSources().includes(address);
-    const isKnownSource = view.from.every(asks);
+    const isProbing = (address: string): boolean => this.#options.probeSources().includes(address);
+    const isKnownSource = view.from.every(isProbing);
     const ofHaproxy = sockets.filter(({ from }) => !isKnownSource || view.from.includes(from));
     const shown = view.rows.reduce((sum, { connections }) => sum + connections, 0);
     const what = `connections to port ${ports.join(' or ')} that HAProxy does not list`;
-    return [...ofRows, ...numbered('unlisted', ofHaproxy.length - shown, what)];
+    return [...ofRows, ...numberRequests('unlisted', ofHaproxy.length - shown, what)];
   }
 
   /**
@@ -212,33 +212,33 @@ export class Haproxy implements Balancer {
     const was = this.#totals.get(key) ?? { total, grewAt: Number.NEGATIVE_INFINITY };
     const grewAt = total > was.total ? now : was.grewAt;
     this.#totals.set(key, { total, grewAt });
-    return now < grewAt + newForMs ? `${key} after ${total}` : key;
+    return now < grewAt + recentRequestMs ? `${key} after ${total}` : key;
   }
 
-  #portsOf(view: View | undefined): number[] {
+  #portsOf(view: StatsView | undefined): number[] {
     const { served } = this.#options.own();
     const rows = view?.kind === 'seen' ? view.rows : [];
     const ports = [...rows.map(({ address }) => address?.port), served?.port];
     return [...new Set(ports.flatMap((port) => port || []))];
   }
 
-  #recent(signal: AbortSignal): Promise<View> | View {
+  #recent(signal: AbortSignal): Promise<StatsView> | StatsView {
     const last = this.#last;
     return last && this.#options.time.now() < last.freshUntil ? last.view : this.#read(signal);
   }
 
-  async #readPatiently(signal: AbortSignal): Promise<View> {
+  async #readWithRetry(signal: AbortSignal): Promise<StatsView> {
     const { time } = this.#options;
     let view = await this.#read(signal);
     const isSeen = async (): Promise<boolean> => {
       view = await this.#read(signal);
       return view.kind === 'seen';
     };
-    if (view.kind !== 'seen') await until(isSeen, { time, withinMs: unseenMsMax, signal });
+    if (view.kind !== 'seen') await pollUntil(isSeen, { time, withinMs: readRetryMsMax, signal });
     return view;
   }
 
-  async #read(signal: AbortSignal): Promise<View> {
+  async #read(signal: AbortSignal): Promise<StatsView> {
     const { pages, read, own, time, onChange } = this.#options;
     const readings = await Promise.all(
       pages.map(async (page) => ({ page, ...(await read(page, signal)) })),
@@ -252,25 +252,25 @@ export class Haproxy implements Balancer {
     return view;
   }
 
-  #summaryOf(view: View): string {
+  #summaryOf(view: StatsView): string {
     const needing = backendsIn(view).filter(({ spares, isUsed }) => isUsed && spares === 0);
     return [this.#whyUndrainable(view), ...needing.map(({ name }) => name)].join();
   }
 }
 
-function backendsIn(view: View): Backend[] {
+function backendsIn(view: StatsView): Backend[] {
   const all = view.kind === 'seen' ? view.rows.flatMap(({ shared }) => shared) : [];
   return [...new Map(all.map((backend) => [backend.name, backend])).values()];
 }
 
-function viewOf(readings: readonly (Reading & { readonly page: string })[], own: OwnNames): View {
+function viewOf(readings: readonly (PageResult & { readonly page: string })[], own: HostIdentity): StatsView {
   const [rows, from]: [OwnRow[], string[]] = [[], []];
   for (const reading of readings) {
     if (reading.kind === 'unreadable') return { kind: 'unreadable', why: reading.why };
     const found = ownRows(reading.rows, reading.from, own);
     if (found.length === 0) {
       const advice = adviceFor(reading, own);
-      const why = `${shownPage(reading.page)} lists no server matching the address or name of ${own.name}; ${advice}`;
+      const why = `${maskPassword(reading.page)} lists no server matching the address or name of ${own.name}; ${advice}`;
       return { kind: 'unlisted', why };
     }
     const at = new URL(reading.page).host;
@@ -278,7 +278,7 @@ function viewOf(readings: readonly (Reading & { readonly page: string })[], own:
     const address = formatAddress({ host: reading.from, port: portOfPage(reading.page) });
     const places = [...new Set([at, address])];
     for (const row of found) {
-      const sharing = sharingOf(row.backend, reading.rows, found);
+      const sharing = capacityOf(row.backend, reading.rows, found);
       const shared = sharing
         ? places.map((place) => ({ name: `${row.backend} at ${place}`, ...sharing }))
         : [];
@@ -289,7 +289,7 @@ function viewOf(readings: readonly (Reading & { readonly page: string })[], own:
   return { kind: 'seen', rows, from };
 }
 
-function adviceFor({ rows, from }: Reading & { kind: 'read' }, own: OwnNames): string {
+function adviceFor({ rows, from }: PageResult & { kind: 'read' }, own: HostIdentity): string {
   if (own.served === undefined && own.addresses.includes(from) && !isLoopback(from))
     return 'this host runs that HAProxy, so move it to a group without --balancer';
   return rows.length === 0 || rows.some(({ address }) => address !== undefined)
@@ -297,7 +297,7 @@ function adviceFor({ rows, from }: Reading & { kind: 'read' }, own: OwnNames): s
     : 'add "stats show-legends" to the HAProxy configuration';
 }
 
-function unless(bad: readonly OwnRow[]): CheckResult {
+function failIfAny(bad: readonly OwnRow[]): CheckResult {
   const [first] = bad;
   if (first === undefined) return { isGreen: true };
   const texts = bad.filter(({ at }) => at === first.at).map(rowText);
@@ -308,6 +308,6 @@ function unless(bad: readonly OwnRow[]): CheckResult {
  * HAProxy only reports counts, so if one of three requests remains open, it is assumed to be the
  * first.
  */
-function numbered(key: string, count: number, what: string): Work[] {
+function numberRequests(key: string, count: number, what: string): OpenRequest[] {
   return Array.from({ length: Math.max(0, count) }, (_, at) => ({ id: `${key} ${at}`, what }));
 }

@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
 import type { CheckResult, OnWait, Rotation } from '../../agent/host.ts';
 import { durationText } from '../../policy/duration-text.ts';
-import { type Balancer, type Time, until } from './balancer.ts';
+import { type Balancer, type PollClock, pollUntil } from './balancer.ts';
 import { plainAddress } from './connections.ts';
 
 /**
@@ -24,11 +24,11 @@ export interface HealthPortOptions {
   readonly checkService: () => Promise<CheckResult>;
   /** Called when health checks start arriving. */
   readonly onAsked: () => void;
-  readonly time: Time;
+  readonly time: PollClock;
 }
 
 /** The last answer, and when that answer was first and last given. */
-interface Answer {
+interface LastAnswer {
   readonly status: 200 | 503;
   readonly firstAt: number;
   readonly lastAt: number;
@@ -37,7 +37,7 @@ interface Answer {
 /** Three times the longest default health check interval. */
 const silenceMsMin = 90_000;
 /** Concurrent health checks from many load balancers share one check of the service. */
-const checkedForMs = 500;
+const checkCacheMs = 500;
 const socketsMax = 1_000;
 const requestMsMax = 5_000;
 
@@ -49,7 +49,7 @@ export class HealthPort implements Balancer {
   readonly #options: HealthPortOptions;
   readonly #silenceMs: number;
   readonly #startedAt: number;
-  #answer: Answer | undefined;
+  #answer: LastAnswer | undefined;
   #check: { readonly result: Promise<CheckResult>; usableUntil: number } | undefined;
 
   constructor(options: HealthPortOptions) {
@@ -82,9 +82,9 @@ export class HealthPort implements Balancer {
    * Returns and records the response to a health check. It has no details because the port is
    * unauthenticated.
    */
-  async answer(): Promise<{ readonly status: Answer['status']; readonly text: string }> {
+  async answer(): Promise<{ readonly status: LastAnswer['status']; readonly text: string }> {
     const { isDrained, time, onAsked } = this.#options;
-    const isHealthy = !isDrained() && (await this.#checked()).isGreen;
+    const isHealthy = !isDrained() && (await this.#cachedCheck()).isGreen;
     // The drain may have begun during the check.
     const text = isDrained() ? 'drained' : isHealthy ? 'serving' : 'the service fails';
     const status = text === 'serving' ? 200 : 503;
@@ -94,25 +94,25 @@ export class HealthPort implements Balancer {
     return { status, text };
   }
 
-  #checked(): Promise<CheckResult> {
+  #cachedCheck(): Promise<CheckResult> {
     const { time, checkService } = this.#options;
     if (this.#check !== undefined && time.now() < this.#check.usableUntil)
       return this.#check.result;
     const check = { result: checkService(), usableUntil: Number.POSITIVE_INFINITY };
     this.#check = check;
     return check.result.finally(() => {
-      check.usableUntil = time.now() + checkedForMs;
+      check.usableUntil = time.now() + checkCacheMs;
     });
   }
 
-  #recentAnswer(): Answer | undefined {
+  #recentAnswer(): LastAnswer | undefined {
     const answer = this.#answer;
     const isRecent = answer && this.#options.time.now() <= answer.lastAt + this.#silenceMs;
     return isRecent ? answer : undefined;
   }
 
   /** Returns whether balancers have had this answer for the whole delay. */
-  #isSettledOn(status: Answer['status']): boolean {
+  #isSettledOn(status: LastAnswer['status']): boolean {
     const { time, delayMs } = this.#options;
     const answer = this.#recentAnswer();
     return answer?.status === status && time.now() >= answer.firstAt + delayMs;
@@ -121,10 +121,10 @@ export class HealthPort implements Balancer {
   async rotation(): Promise<Rotation> {
     const { time, delayMs } = this.#options;
     if (this.#isSettledOn(200)) return { isGreen: true };
-    const unasked = await this.whyUndrainable();
-    if (unasked !== undefined) {
+    const whyNoProbes = await this.whyUndrainable();
+    if (whyNoProbes !== undefined) {
       const isReturning = time.now() < this.#startedAt + this.#silenceMs;
-      return { isGreen: false, why: unasked, isReturning };
+      return { isGreen: false, why: whyNoProbes, isReturning };
     }
     const why = `waiting ${durationText(delayMs)} for the load balancers to resume sending traffic (--balancer-delay)`;
     return { isGreen: false, why, isReturning: true };
@@ -145,12 +145,12 @@ export class HealthPort implements Balancer {
     });
     const isDecided = (): boolean => this.#isSettledOn(503) || this.#recentAnswer() === undefined;
     // Right after an agent restart, no health check has arrived yet.
-    await until(() => this.#recentAnswer() !== undefined, {
+    await pollUntil(() => this.#recentAnswer() !== undefined, {
       time,
       withinMs: this.#silenceMs,
       signal,
     });
-    await until(isDecided, { time, withinMs, signal });
+    await pollUntil(isDecided, { time, withinMs, signal });
     return this.#isSettledOn(503) ? undefined : ((await this.whyUndrainable()) ?? 'aborted');
   }
 }

@@ -89,9 +89,9 @@ export async function whyOnlyBalancer(
     const valid = pages.filter((page) => URL.canParse(page));
     const places = await Promise.allSettled(valid.map((page) => runsHere(page, network)));
     if (places.some((place) => place.status === 'fulfilled' && !place.value)) continue;
-    const doubt = places.find((place) => place.status === 'rejected');
-    if (doubt !== undefined)
-      return `it needs a reboot, but cannot determine whether it runs the only HAProxy: ${(doubt.reason as Error).message}; ${advice}`;
+    const unresolved = places.find((place) => place.status === 'rejected');
+    if (unresolved !== undefined)
+      return `it needs a reboot, but cannot determine whether it runs the only HAProxy: ${(unresolved.reason as Error).message}; ${advice}`;
     for (const page of valid) {
       const reading = await network.read(page, signal);
       // A stats page may deny access to its own host. Without `stats show-legends`, any server may

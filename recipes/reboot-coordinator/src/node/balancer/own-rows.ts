@@ -3,7 +3,7 @@ import type { Backend } from '../../agent/host.ts';
 import { isLoopback } from './connections.ts';
 import type { ServerRow } from './statistics-page.ts';
 
-export interface OwnNames {
+export interface HostIdentity {
   /** The name of the host in the fleet. */
   readonly name: string;
   /** The addresses of its network interfaces. */
@@ -17,7 +17,7 @@ export interface OwnNames {
  * addresses.
  * @param from the stats page's address.
  */
-export function ownRows(rows: readonly ServerRow[], from: string, own: OwnNames): ServerRow[] {
+export function ownRows(rows: readonly ServerRow[], from: string, own: HostIdentity): ServerRow[] {
   const isLocal = isLoopback(from) || own.addresses.includes(from);
   const byAddress = rows.filter(({ address }) => {
     if (address === undefined) return false;
@@ -35,7 +35,7 @@ export function ownRows(rows: readonly ServerRow[], from: string, own: OwnNames)
 
 function isServed(
   { host, port }: NonNullable<ServerRow['address']>,
-  { served }: OwnNames,
+  { served }: HostIdentity,
 ): boolean {
   if (served === undefined || served.port !== port) return false;
   const hosts = served.host === 'localhost' ? ['127.0.0.1', '::1'] : [served.host];
@@ -65,7 +65,7 @@ export function isHeldByOperator({ status }: ServerRow): boolean {
  * Returns how many hosts could take over for this one in a backend; undefined if it has no other
  * host.
  */
-export function sharingOf(
+export function capacityOf(
   backend: string,
   rows: readonly ServerRow[],
   own: readonly ServerRow[],

@@ -4,7 +4,7 @@
  */
 import { formatAddress } from '@lockstep/client/internal';
 import type { CheckResult } from '../../agent/host.ts';
-import type { Notes } from './guesses.ts';
+import type { PersistentFlags } from './guesses.ts';
 
 export interface ReachabilityOptions {
   /** The port of the service. */
@@ -14,7 +14,7 @@ export interface ReachabilityOptions {
   /** Returns the addresses of this host. A reboot may change them. */
   readonly addresses: () => readonly string[];
   readonly accepts: (host: string, port: number) => Promise<boolean>;
-  readonly notes: Notes;
+  readonly notes: PersistentFlags;
 }
 
 export class Reachability {
@@ -30,14 +30,14 @@ export class Reachability {
   async record(): Promise<void> {
     const { probed, accepts, port } = this.#options;
     const recordOne = async (host: string): Promise<void> => {
-      if (await accepts(host, port)) await this.#keep(host, true);
+      if (await accepts(host, port)) await this.#setRequired(host, true);
     };
     await Promise.all([...probed()].map(recordOne));
   }
 
   /** Call this once the host is back in rotation, so that its owner can move the service later. */
   async forget(): Promise<void> {
-    for (const host of this.#required()) await this.#keep(host, false);
+    for (const host of this.#required()) await this.#setRequired(host, false);
   }
 
   async check(): Promise<CheckResult> {
@@ -53,17 +53,17 @@ export class Reachability {
   #required(): string[] {
     const { addresses, probed, notes } = this.#options;
     return [...new Set([...addresses(), ...probed()])].filter(
-      (host) => this.#recorded.has(host) || notes.has(this.#noteOf(host)),
+      (host) => this.#recorded.has(host) || notes.has(this.#flagOf(host)),
     );
   }
 
-  #keep(host: string, isRequired: boolean): Promise<void> {
+  #setRequired(host: string, isRequired: boolean): Promise<void> {
     if (isRequired) this.#recorded.add(host);
     else this.#recorded.delete(host);
-    return this.#options.notes.keep(this.#noteOf(host), isRequired);
+    return this.#options.notes.keep(this.#flagOf(host), isRequired);
   }
 
-  #noteOf(host: string): string {
+  #flagOf(host: string): string {
     return `reachable-${host}-${this.#options.port}`;
   }
 }

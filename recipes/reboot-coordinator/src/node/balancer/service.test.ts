@@ -107,10 +107,10 @@ for (const [how, start] of Object.entries({ 'a page': hostWithPage, 'a command':
 
     test('ends with its signal, and is not done then', async () => {
       const { world, service } = start();
-      const calledOff = new AbortController();
+      const canceled = new AbortController();
       world.requests.push(always);
-      world.time.onPause = () => world.time.ms >= 5_000 && calledOff.abort();
-      assert.equal((await service.drain(calledOff.signal, onWait)).isDone, false);
+      world.time.onPause = () => world.time.ms >= 5_000 && canceled.abort();
+      assert.equal((await service.drain(canceled.signal, onWait)).isDone, false);
       assert.deepEqual([await service.undrain(signal), service.isServing], [done, true]);
       assert.equal(world.time.ms, 5_000);
     });

@@ -13,15 +13,15 @@ import type {
 } from '../../agent/host.ts';
 import { type CheckContext, runCheck } from '../host/checks.ts';
 import { AgentCheck } from './agent-check.ts';
-import { type Balancer, realTime, type Time, type Work } from './balancer.ts';
+import { type Balancer, realTime, type PollClock, type OpenRequest } from './balancer.ts';
 import {
   type Connection,
   connectionsTo,
   containerConnections,
   isListening,
 } from './connections.ts';
-import { awaitWork, type WorkWatch, whyInUse } from './drain.ts';
-import { Guesses, type Notes } from './guesses.ts';
+import { awaitRequests, type RequestWatch, whyInUse } from './drain.ts';
+import { InferredHaproxy, type PersistentFlags } from './guesses.ts';
 import { type DrainMethod, Haproxy, type HaproxyOptions } from './haproxy.ts';
 import { HealthPort, type HealthPortOptions } from './health-port.ts';
 import { type Network, otherBalancers, resolveName, whyOnlyBalancer } from './only-balancer.ts';
@@ -38,7 +38,7 @@ export interface ServiceOptions {
   readonly drainMs: number;
   /** Whether an earlier run of the agent has begun a drain. */
   readonly isDrained: boolean;
-  readonly notes: Notes;
+  readonly notes: PersistentFlags;
   readonly log: (line: string) => void;
   /** Called when the result of {@link Service.obstacle} may have changed. */
   readonly onChange: () => void;
@@ -58,8 +58,8 @@ type State =
   /** `longLived`: the IDs of the requests that outlasted the drain timeout. */
   | { readonly kind: 'drained'; readonly endless: ReadonlySet<string> };
 
-const connecting = { env: {}, timeoutMs: 5_000, signal: new AbortController().signal };
-const real: Dependencies = {
+const tcpCheckContext = { env: {}, timeoutMs: 5_000, signal: new AbortController().signal };
+const realDependencies: Dependencies = {
   time: realTime,
   read: readPage,
   resolve: resolveName,
@@ -67,7 +67,7 @@ const real: Dependencies = {
   connections: connectionsTo,
   containerConnections,
   accepts: async (host, port) =>
-    (await runCheck({ kind: 'tcp', text: host, host, port }, connecting)).isGreen,
+    (await runCheck({ kind: 'tcp', text: host, host, port }, tcpCheckContext)).isGreen,
   addresses: () =>
     Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address)),
 };
@@ -78,7 +78,7 @@ export class Service {
   readonly healthPort: HealthPort | undefined;
   readonly #options: ServiceOptions;
   readonly #dependencies: Dependencies;
-  readonly #guesses: Guesses | undefined;
+  readonly #inferred: InferredHaproxy | undefined;
   readonly #reachability: Reachability | undefined;
   #pages: { readonly urls: readonly string[]; readonly haproxy: Haproxy } | undefined;
   #name = '';
@@ -86,7 +86,7 @@ export class Service {
 
   constructor(options: ServiceOptions) {
     const { agentCheck, healthPort, served, notes, isDrained, onChange } = options;
-    const { dependencies = real } = options;
+    const { dependencies = realDependencies } = options;
     const { time } = dependencies;
     this.#options = options;
     this.#dependencies = dependencies;
@@ -94,7 +94,7 @@ export class Service {
     const onBalancer = (address: string): void => this.#onBalancer(address);
     this.agentCheck =
       agentCheck && new AgentCheck({ ...agentCheck, isDrained, onBalancer, now: time.now });
-    this.#guesses = this.#newGuesses(time);
+    this.#inferred = this.#newInferred(time);
     const probed = (): Iterable<string> => this.healthPort?.probedAddresses ?? [];
     this.#reachability =
       healthPort &&
@@ -111,12 +111,12 @@ export class Service {
       });
   }
 
-  #newGuesses(time: Time): Guesses | undefined {
+  #newInferred(time: PollClock): InferredHaproxy | undefined {
     const { agentCheck, served, isDrained, notes } = this.#options;
     const check = this.agentCheck;
     if (check === undefined || agentCheck === undefined || served === undefined) return undefined;
     const ports = { agentPort: agentCheck.port, port: served.port };
-    return new Guesses({
+    return new InferredHaproxy({
       ...ports,
       check,
       isDrained,
@@ -128,7 +128,7 @@ export class Service {
 
   #onBalancer(address: string): void {
     if (this.#pages !== undefined) return;
-    void this.#guesses?.noteBalancer();
+    void this.#inferred?.noteBalancer();
     this.#options.log(`receiving health checks from load balancer ${address}`);
     this.#options.onChange();
   }
@@ -167,12 +167,12 @@ export class Service {
     return { by: healthPort !== undefined || hasDrainCommand ? 'other' : 'nothing' };
   }
 
-  get #usedGuesses(): Guesses | undefined {
-    return this.#pages === undefined ? this.#guesses : undefined;
+  get #activeInferred(): InferredHaproxy | undefined {
+    return this.#pages === undefined ? this.#inferred : undefined;
   }
 
   get #balancers(): Balancer[] {
-    const all = [this.#pages?.haproxy, this.#usedGuesses, this.healthPort];
+    const all = [this.#pages?.haproxy, this.#activeInferred, this.healthPort];
     return all.filter((one) => one !== undefined);
   }
 
@@ -225,7 +225,7 @@ export class Service {
     const all = await Promise.all([
       this.#pages?.haproxy.backends(signal, true) ?? [],
       ...ofOthers.map(async (page) =>
-        this.#newHaproxy([page]).backends(signal, await this.#isAskedFrom(page)),
+        this.#newHaproxy([page]).backends(signal, await this.#isProbedFrom(page)),
       ),
     ]);
     const found: Backend[] = [];
@@ -240,7 +240,7 @@ export class Service {
    * Returns whether health checks arrive from this stats page's address, and the host's own group
    * has no page there. A firewall may legitimately keep the host from reading any other page.
    */
-  async #isAskedFrom(page: string): Promise<boolean> {
+  async #isProbedFrom(page: string): Promise<boolean> {
     const addressesOf = (url: string): Promise<readonly string[]> =>
       this.#dependencies.resolve(hostOfPage(url)).catch(() => []);
     const [there = [], ...own] = await Promise.all(
@@ -263,26 +263,26 @@ export class Service {
     if (was.kind === 'drained' && (await this.#whyInUse(was.endless, signal)) === undefined)
       return done;
     if (was.kind === 'serving')
-      await Promise.all([this.#usedGuesses?.noteTraffic(signal), this.#reachability?.record()]);
+      await Promise.all([this.#activeInferred?.noteTraffic(signal), this.#reachability?.record()]);
     if (signal.aborted) return { isDone: false, why: 'aborted' };
     this.#enter({ kind: 'draining' });
     const why =
       (await this.#firstReason((one) => one.awaitDrain(signal, onWait))) ??
-      (await this.#awaitWork(signal, onWait).catch((error: Error) => error.message));
+      (await this.#awaitRequests(signal, onWait).catch((error: Error) => error.message));
     return why === undefined ? done : { isDone: false, why };
   }
 
   /** Returns why the host is not drained. */
-  async #awaitWork(signal: AbortSignal, onWait: OnWait): Promise<string | undefined> {
+  async #awaitRequests(signal: AbortSignal, onWait: OnWait): Promise<string | undefined> {
     const { drainMs: withinMs, log } = this.#options;
-    const endless = await awaitWork(this.#watch(signal), { withinMs, onWait, log });
+    const endless = await awaitRequests(this.#watch(signal), { withinMs, onWait, log });
     const why = await this.#whyInUse(endless, signal);
     if (why === undefined) this.#enter({ kind: 'drained', endless });
     return why;
   }
 
   prepareInstallation(): void {
-    this.#usedGuesses?.prepareInstallation();
+    this.#activeInferred?.prepareInstallation();
   }
 
   /** Tells the balancers to send requests again. */
@@ -311,13 +311,13 @@ export class Service {
     return whyInUse(this.#watch(signal), endless).catch((error: Error) => error.message);
   }
 
-  #watch(signal: AbortSignal): WorkWatch {
-    const ofSockets = async (): Promise<Work[]> =>
+  #watch(signal: AbortSignal): RequestWatch {
+    const ofSockets = async (): Promise<OpenRequest[]> =>
       (await this.#connections()).map(({ id, from, port }) => ({
         id,
         what: `connections to port ${port} from ${from}`,
       }));
-    const list = (): Promise<Work[]> => this.#pages?.haproxy.openWork(signal) ?? ofSockets();
+    const list = (): Promise<OpenRequest[]> => this.#pages?.haproxy.openWork(signal) ?? ofSockets();
     return { list, time: this.#dependencies.time, signal };
   }
 

@@ -4,7 +4,7 @@
 import { unescape as unescapeQuery } from 'node:querystring';
 import { LinkedController, parseAddress } from '@lockstep/client/internal';
 import { PolicyError } from '../../policy/fault.ts';
-import { shownPage } from '../../policy/records/settings.ts';
+import { maskPassword } from '../../policy/records/settings.ts';
 import { oneLine } from '../host/sentence.ts';
 import { httpRequest, isSuccess, reasonOf, textOf } from '../http-request.ts';
 import { plainAddress } from './connections.ts';
@@ -30,7 +30,7 @@ export interface ServerRow {
   readonly agent: string;
 }
 
-export type Reading =
+export type PageResult =
   /** `from` is the address that has answered. */
   | { readonly kind: 'read'; readonly from: string; readonly rows: readonly ServerRow[] }
   | { readonly kind: 'unreadable'; readonly why: string };
@@ -60,12 +60,12 @@ export function portOfPage(page: string): number {
 }
 
 /** Never rejects. */
-export async function readPage(page: string, signal: AbortSignal): Promise<Reading> {
+export async function readPage(page: string, signal: AbortSignal): Promise<PageResult> {
   const limited = new LinkedController(signal);
   const late = setTimeout(() => limited.abort(), answerMsMax);
   try {
     const url = pageUrl(page);
-    const headers = loginOf(url);
+    const headers = authHeadersOf(url);
     const response = await httpRequest(csvUrl(url), { headers, signal: limited.signal });
     if (!isSuccess(response)) throw new Error(statusText(response.statusCode));
     const from = plainAddress(response.socket.remoteAddress ?? '');
@@ -74,7 +74,7 @@ export async function readPage(page: string, signal: AbortSignal): Promise<Readi
     const why = limited.signal.aborted
       ? `no response within ${answerMsMax / 1_000} s`
       : reasonOf(error);
-    return { kind: 'unreadable', why: `cannot read ${shownPage(page)}: ${oneLine(why, 200)}` };
+    return { kind: 'unreadable', why: `cannot read ${maskPassword(page)}: ${oneLine(why, 200)}` };
   } finally {
     clearTimeout(late);
     limited.abort();
@@ -87,11 +87,11 @@ function statusText(status: number | undefined): string {
   return `HTTP ${status}${advice}`;
 }
 
-function loginOf({ username, password }: URL): Record<string, string> {
+function authHeadersOf({ username, password }: URL): Record<string, string> {
   if (username === '' && password === '') return {};
   // Unlike decodeURIComponent, this accepts a single percent sign.
-  const login = unescapeQuery(`${username}:${password}`);
-  return { authorization: `Basic ${Buffer.from(login).toString('base64')}` };
+  const credentials = unescapeQuery(`${username}:${password}`);
+  return { authorization: `Basic ${Buffer.from(credentials).toString('base64')}` };
 }
 
 /** HAProxy takes its options from the end of the URL, also after a query such as `?stats`. */

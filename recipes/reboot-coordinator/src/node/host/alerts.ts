@@ -9,27 +9,27 @@ import {
   type Rule,
   readRules,
   readStart,
-  type Start,
+  type ServerStart,
 } from './prometheus.ts';
 import { namesText } from './sentence.ts';
 
-type Names = Pick<RegExp, 'test'>;
+type NameMatcher = Pick<RegExp, 'test'>;
 
 /** Which alerts of a Prometheus server must not fire. */
 export interface AlertFilter {
   /** The address of the list of alerts. */
   readonly url: string;
   /** Only alerts with these names count. Default: all. */
-  readonly only: Names | undefined;
-  readonly ignore: Names | undefined;
+  readonly only: NameMatcher | undefined;
+  readonly ignore: NameMatcher | undefined;
 }
 
 /** The time for two scrapes at the default interval. A rule with `rate()` finds nothing in fewer samples. */
 const warmUpMs = 120_000;
 
-const green: CheckResult = { isGreen: true };
-const red = (why: string): CheckResult => ({ isGreen: false, why });
-const cannotTell = (why: string): CheckResult => red(`cannot tell: ${why}`);
+const passed: CheckResult = { isGreen: true };
+const failed = (why: string): CheckResult => ({ isGreen: false, why });
+const cannotTell = (why: string): CheckResult => failed(`cannot tell: ${why}`);
 
 /** Parses `http://prometheus:9090?ignore=Watchdog|Info.*`. @throws PolicyError */
 export function parseAlertFilter(text: string, url: URL): AlertFilter {
@@ -49,7 +49,7 @@ export function parseAlertFilter(text: string, url: URL): AlertFilter {
  * Returns a matcher for a parameter's patterns. In a URL, `+` is a space and `#` ends the query,
  * whereas in a regular expression both are part of the pattern, so either reading is accepted.
  */
-function namesIn(text: string, url: URL, parameter: string): Names | undefined {
+function namesIn(text: string, url: URL, parameter: string): NameMatcher | undefined {
   const values = url.searchParams.getAll(parameter);
   if (values.length === 0) return undefined;
   if (parameter === 'only' && values.every((value) => value === '')) {
@@ -102,46 +102,46 @@ async function resultOfList(
   const response = await httpRequest(new URL(url), { signal });
   if (!isSuccess(response)) {
     response.destroy();
-    return red(`answers ${response.statusCode}`);
+    return failed(`answers ${response.statusCode}`);
   }
   const text = await textOf(response, answerMebibytesMax);
   const { data, warnings } = answerIn<{ alerts?: readonly ListedAlert[] }>(text);
   if (!Array.isArray(data?.alerts)) {
     return Array.isArray(data)
-      ? red('this looks like Alertmanager; use the Prometheus address instead')
-      : red('the response is not from Prometheus');
+      ? failed('this looks like Alertmanager; use the Prometheus address instead')
+      : failed('the response is not from Prometheus');
   }
   const firing = data.alerts
     .filter(({ state }: ListedAlert) => state === 'firing')
     .map(({ labels }: ListedAlert) => String(labels?.alertname ?? 'an alert without a name'))
     .filter(counts);
-  if (firing.length > 0) return red(`firing: ${listOf(firing)}`);
-  return warnings?.length ? cannotTell(hasWarnings) : green;
+  if (firing.length > 0) return failed(`firing: ${listOf(firing)}`);
+  return warnings?.length ? cannotTell(hasWarnings) : passed;
 }
 
-function resultOfRules(rules: readonly Rule[], start: Start | undefined): CheckResult {
+function resultOfRules(rules: readonly Rule[], start: ServerStart | undefined): CheckResult {
   const named = (test: (rule: Rule) => boolean): string | undefined => {
     const names = rules.filter(test).map(({ name }) => name);
     return names.length === 0 ? undefined : listOf(names);
   };
   const firing = named(({ state }) => state === 'firing');
-  if (firing !== undefined) return red(`firing: ${firing}`);
+  if (firing !== undefined) return failed(`firing: ${firing}`);
   const failing = named(({ state }) => state === 'failing');
   if (failing !== undefined) {
     return cannotTell(`the evaluation fails: ${failing}; repair the rule, or add it to ignore=`);
   }
   const waiting = named(({ state }) => state === 'not evaluated');
   if (waiting !== undefined) return cannotTell(`not evaluated yet: ${waiting}`);
-  if (start === undefined) return green;
+  if (start === undefined) return passed;
   const pending = named((rule) => mayHaveFired(rule, start));
   if (pending !== undefined) return cannotTell(`pending since the server has started: ${pending}`);
   return rules.some(({ evaluatedAt }) => evaluatedAt < start.readyAt + warmUpMs)
     ? cannotTell('the server has just started, and needs a few minutes to collect samples')
-    : green;
+    : passed;
 }
 
 /** Returns whether a pending alert of the rule may have fired before the server's start. */
-function mayHaveFired(rule: Rule, { startedAt, readyAt }: Start): boolean {
+function mayHaveFired(rule: Rule, { startedAt, readyAt }: ServerStart): boolean {
   const marginMs = warmUpMs + rule.intervalMs;
   return rule.pendingSince.some((since) =>
     // The server has restored the alert's original start time. If it was firing, it fires again at

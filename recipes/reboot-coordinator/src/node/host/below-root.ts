@@ -10,7 +10,7 @@ const linksMax = 40;
  * process's container.
  * @throws Error if the links form a loop.
  */
-export async function belowRoot(root: string, path: string): Promise<string> {
+export async function resolveInRoot(root: string, path: string): Promise<string> {
   if (root === '/') return path;
   const left = path.split('/');
   let found = '/';

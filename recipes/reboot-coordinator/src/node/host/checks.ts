@@ -7,7 +7,7 @@ import { PolicyError } from '../../policy/fault.ts';
 import { httpRequest, isSuccess, reasonOf } from '../http-request.ts';
 import { type AlertFilter, alertsCheck, parseAlertFilter } from './alerts.ts';
 import { oneLine } from './sentence.ts';
-import { failureOf, hasAnswered, runProgram, runShell, withoutLogin } from './shell-command.ts';
+import { failureOf, ranToCompletion, runProgram, runShell, withoutCredentials } from './shell-command.ts';
 
 /** A health check of a host. `text` is the check as configured. */
 export type Check =
@@ -51,10 +51,10 @@ export interface CheckContext {
   readonly keyCheck?: KeyCheck | undefined;
 }
 
-const green: CheckResult = { isGreen: true };
-const red = (why: string): CheckResult => ({ isGreen: false, why });
+const passed: CheckResult = { isGreen: true };
+const failed = (why: string): CheckResult => ({ isGreen: false, why });
 /** The result of an inconclusive check, which counts as failing. */
-const cannotTell = (why: string): CheckResult => red(`cannot tell: ${why}`);
+const cannotTell = (why: string): CheckResult => failed(`cannot tell: ${why}`);
 
 /** Shorter than for drain commands: a check has no state to save. */
 const commandGraceMs = 1_000;
@@ -103,7 +103,7 @@ export async function runChecks(
 ): Promise<CheckResult> {
   const results = await Promise.all(checks.map((check) => runCheck(check, context)));
   const whys = results.flatMap((result) => (result.isGreen ? [] : [result.why]));
-  return whys.length === 0 ? green : red(whys.join('; '));
+  return whys.length === 0 ? passed : failed(whys.join('; '));
 }
 
 /** Runs one check. Never rejects; a timeout counts as a failure. */
@@ -111,9 +111,9 @@ export async function runCheck(check: Check, context: CheckContext): Promise<Che
   const name = oneLine(check.text, 200);
   try {
     const result = await resultOf(check, context);
-    return result.isGreen ? green : red(`${name}: ${result.why}`);
+    return result.isGreen ? passed : failed(`${name}: ${result.why}`);
   } catch (error) {
-    return red(`${name}: ${oneLine(reasonOf(error), 300)}`);
+    return failed(`${name}: ${oneLine(reasonOf(error), 300)}`);
   }
 }
 
@@ -124,25 +124,25 @@ function resultOf(check: Check, context: CheckContext): Promise<CheckResult> {
     case 'http':
       return withTimeout(context, (signal) => httpCheck(check.url, signal));
     case 'alerts':
-      return withTimeout(context, (signal) => alertsCheck(check.filter, signal).catch(notAsked));
+      return withTimeout(context, (signal) => alertsCheck(check.filter, signal).catch(queryFailed));
     case 'tcp':
       return withTimeout(context, (signal) => tcpCheck(check, signal));
     case 'command':
       return commandCheck(check.line, {
         ...context,
-        env: check.isStored ? withoutLogin(context.env) : context.env,
+        env: check.isStored ? withoutCredentials(context.env) : context.env,
       });
     case 'key': {
       const { keyCheck } = context;
       if (keyCheck === undefined)
         return Promise.resolve(cannotTell('this agent has no store connection for key: checks'));
-      return withTimeout(context, (signal) => keyCheck(check.key, signal).catch(notAsked));
+      return withTimeout(context, (signal) => keyCheck(check.key, signal).catch(queryFailed));
     }
   }
 }
 
 /** Returns the result of a check whose server couldn't be queried. */
-function notAsked(error: unknown): CheckResult {
+function queryFailed(error: unknown): CheckResult {
   return cannotTell(oneLine(reasonOf(error), 300));
 }
 
@@ -159,15 +159,15 @@ export function parseStoredCheck(text: string, runsCommands: boolean): Check {
 async function unitCheck(unit: string, context: CheckContext): Promise<CheckResult> {
   const words = ['systemctl', 'is-active', unit];
   const end = await runProgram(words, { ...context, graceMs: commandGraceMs });
-  if (end.code === 0) return green;
+  if (end.code === 0) return passed;
   const state = oneLine(end.output, 100);
-  return end.code === undefined || state === '' ? cannotTell(failureOf(end)) : red(`is ${state}`);
+  return end.code === undefined || state === '' ? cannotTell(failureOf(end)) : failed(`is ${state}`);
 }
 
 async function commandCheck(line: string, context: CheckContext): Promise<CheckResult> {
   const end = await runShell(line, { ...context, graceMs: commandGraceMs });
-  if (end.code === 0) return green;
-  return hasAnswered(end) ? red(failureOf(end)) : cannotTell(failureOf(end));
+  if (end.code === 0) return passed;
+  return ranToCompletion(end) ? failed(failureOf(end)) : cannotTell(failureOf(end));
 }
 
 /** Bypasses any proxy, which might reach a different server than this host does. */
@@ -175,7 +175,7 @@ async function httpCheck(url: string, signal: AbortSignal): Promise<CheckResult>
   const response = await httpRequest(new URL(url), { signal });
   response.destroy();
   // A redirect does not prove that its target works.
-  return isSuccess(response) ? green : red(`answers ${response.statusCode}`);
+  return isSuccess(response) ? passed : failed(`answers ${response.statusCode}`);
 }
 
 function tcpCheck(
@@ -189,7 +189,7 @@ function tcpCheck(
     };
     signal.addEventListener('abort', abort, { once: true });
     socket.once('connect', () => {
-      resolve(green);
+      resolve(passed);
       socket.destroy();
     });
     socket.on('error', reject);
@@ -205,14 +205,14 @@ async function withTimeout(
   { timeoutMs, signal }: CheckContext,
   work: (signal: AbortSignal) => Promise<CheckResult>,
 ): Promise<CheckResult> {
-  if (signal.aborted) return red('aborted');
+  if (signal.aborted) return failed('aborted');
   const ending = new AbortController();
   let finish: (result: CheckResult) => void = () => {};
   const over = new Promise<CheckResult>((resolve) => {
     finish = resolve;
   });
   const end = (why: string): void => {
-    finish(red(why));
+    finish(failed(why));
     ending.abort();
   };
   const late = setTimeout(() => end(`no answer within ${durationText(timeoutMs)}`), timeoutMs);

@@ -1,18 +1,18 @@
 /** Reads the files of a host whose root directory may be mounted elsewhere. A file that cannot be read counts as missing. */
 import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
-import { belowRoot } from './below-root.ts';
+import { resolveInRoot } from './below-root.ts';
 import { readSmallFile } from './small-file.ts';
 
 export function hasPath(root: string, path: string): Promise<boolean> {
-  return belowRoot(root, path).then(existsSync, () => false);
+  return resolveInRoot(root, path).then(existsSync, () => false);
 }
 
 /** Returns the sorted names in a folder. */
 export async function namesIn(root: string, folder: string): Promise<string[]> {
   const read = (path: string): Promise<string[]> => readdir(path);
   return (
-    await belowRoot(root, folder)
+    await resolveInRoot(root, folder)
       .then(read)
       .catch(() => [])
   ).sort();
@@ -22,7 +22,7 @@ export async function namesIn(root: string, folder: string): Promise<string[]> {
 export async function textOf(root: string, path: string, bytesMax?: number): Promise<string> {
   const read = (found: string): Promise<string | undefined> => readSmallFile(found, bytesMax);
   return (
-    (await belowRoot(root, path)
+    (await resolveInRoot(root, path)
       .then(read)
       .catch(() => undefined)) ?? ''
   );

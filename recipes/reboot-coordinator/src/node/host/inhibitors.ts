@@ -4,7 +4,7 @@
  */
 import { hasPath } from './host-files.ts';
 import { oneLine } from './sentence.ts';
-import { ask, type SystemContext, showUnits } from './systemd.ts';
+import { querySystemd, type SystemContext, showUnits } from './systemd.ts';
 
 interface Inhibitor {
   /** The operations that the lock prevents, separated by colons. */
@@ -16,7 +16,7 @@ interface Inhibitor {
 /** Returns why inhibitor locks forbid a reboot, or may do so; undefined if none does. */
 export async function whyInhibited(context: SystemContext): Promise<string | undefined> {
   // systemd 239, as shipped in RHEL 8, doesn't support --no-legend.
-  const listed = await ask(['systemd-inhibit', '--list'], context);
+  const listed = await querySystemd(['systemd-inhibit', '--list'], context);
   if ('fault' in listed) {
     if (!(await canHaveInhibitors(context))) return undefined;
     return `cannot check for inhibitor locks (${listed.fault}); start systemd-logind.service or set --reboot-command`;

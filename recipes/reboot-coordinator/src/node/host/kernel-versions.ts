@@ -2,14 +2,14 @@
 import { compareLikeDpkg, compareLikeRpm } from './version-order.ts';
 
 /** The end of a name from an RPM package: `5.14.0-427.13.1.el9_4.x86_64+debug`. */
-const rpmEnding = /\.(?:x86_64(?:_v\d)?|aarch64|ppc64le|s390x|riscv64|i686)(?:[+.]\w+)*$/;
+const rpmSuffix = /\.(?:x86_64(?:_v\d)?|aarch64|ppc64le|s390x|riscv64|i686)(?:[+.]\w+)*$/;
 
 /**
  * Returns what a kernel shares with its updates: `cloud-amd64` for `6.1.0-57-cloud-amd64`. A host may have kernels of
  * several flavours, and a newer one of another flavour is no update.
  */
 export function flavourOf(kernel: string): string {
-  const [ending] = rpmEnding.exec(kernel) ?? [];
+  const [ending] = rpmSuffix.exec(kernel) ?? [];
   if (ending !== undefined) {
     const [series = ''] = /uek|\.rt(?=\d)|\.elrepo/.exec(kernel) ?? [];
     return series + ending;
@@ -21,14 +21,14 @@ export function flavourOf(kernel: string): string {
 
 /** Returns a negative number if `a` is older than `b`, 0 if they are equal, and otherwise a positive number. */
 export function compareKernels(a: string, b: string): number {
-  const compare = rpmEnding.test(a) || rpmEnding.test(b) ? compareLikeRpm : compareLikeDpkg;
+  const compare = rpmSuffix.test(a) || rpmSuffix.test(b) ? compareLikeRpm : compareLikeDpkg;
   const [[versionOfA, releaseOfA], [versionOfB, releaseOfB]] = [partsOf(a), partsOf(b)];
   return compare(versionOfA, versionOfB) || compare(releaseOfA, releaseOfB);
 }
 
 /** Returns the upstream version and the distribution's release. Both package managers split at the last hyphen. */
 function partsOf(kernel: string): [string, string] {
-  const [ending = `-${flavourOf(kernel)}`] = rpmEnding.exec(kernel) ?? [];
+  const [ending = `-${flavourOf(kernel)}`] = rpmSuffix.exec(kernel) ?? [];
   const name = kernel.endsWith(ending) ? kernel.slice(0, -ending.length) : kernel;
   const at = name.lastIndexOf('-');
   return at < 0 ? [name, ''] : [name.slice(0, at), name.slice(at + 1)];

@@ -12,10 +12,10 @@ export interface Kernels {
 }
 
 /** A container runs its host's kernel, regardless of what it has installed. */
-const containerMarks = ['/run/systemd/container', '/run/.containerenv', '/.dockerenv'];
+const containerMarkers = ['/run/systemd/container', '/run/.containerenv', '/.dockerenv'];
 
 /** Backups and signatures that packages or administrators leave next to a kernel. */
-const copyEnding = /(?:\.(?:old|bak|orig|sig|hmac|dpkg-\w+|rpm\w+)|~)$/;
+const nonKernelSuffix = /(?:\.(?:old|bak|orig|sig|hmac|dpkg-\w+|rpm\w+)|~)$/;
 
 export async function runningKernel(root: string): Promise<string> {
   return (await textOf(root, '/proc/sys/kernel/osrelease')).trim() || release();
@@ -23,10 +23,10 @@ export async function runningKernel(root: string): Promise<string> {
 
 /** Returns undefined if the host doesn't boot a kernel from its own `/boot`, as in a container. */
 export async function readKernels(root: string): Promise<Kernels | undefined> {
-  for (const mark of containerMarks) if (await hasPath(root, mark)) return undefined;
+  for (const mark of containerMarkers) if (await hasPath(root, mark)) return undefined;
   const running = await runningKernel(root);
   const installed = (await namesIn(root, '/boot'))
-    .flatMap((name) => (copyEnding.test(name) ? [] : (kernelIn(name) ?? [])))
+    .flatMap((name) => (nonKernelSuffix.test(name) ? [] : (kernelIn(name) ?? [])))
     .sort(compareKernels);
   const newest = installed.findLast((kernel) => flavourOf(kernel) === flavourOf(running));
   if (newest === undefined) return undefined;

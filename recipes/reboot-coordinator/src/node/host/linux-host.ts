@@ -18,7 +18,7 @@ import {
   type OnWait,
   type Rotation,
   type Services,
-  type Stopped,
+  type BlockedUpdates,
   unknownVersion,
 } from '../../agent/host.ts';
 import { durationText } from '../../policy/duration-text.ts';
@@ -52,13 +52,13 @@ import { findRivals } from './rivals.ts';
 import { namesText, oneLine } from './sentence.ts';
 import { checkServices, runningServices } from './services.ts';
 import {
-  type CommandEnd,
+  type CommandResult,
   failureOf,
   firstLine,
-  hasAnswered,
+  ranToCompletion,
   runProgram,
   runShell,
-  withoutLogin,
+  withoutCredentials,
 } from './shell-command.ts';
 import { readSmallFile, writeSmallFile } from './small-file.ts';
 import type { Source } from './sources.ts';
@@ -69,7 +69,7 @@ import {
   type SystemContext,
   whyBooting,
 } from './systemd.ts';
-import { awaitUsers, loggedIn } from './users.ts';
+import { awaitUsers, loggedInUsers } from './users.ts';
 import { watchFiles } from './watch-files.ts';
 
 /**
@@ -176,9 +176,9 @@ export interface LinuxHostOptions {
   readonly log?: ((line: string) => void) | undefined;
 }
 
-type Phase = 'drain' | 'undrain' | 'reboot';
+type HookPhase = 'drain' | 'undrain' | 'reboot';
 
-const timesDefault = {
+const defaultDurations = {
   sourceTimeoutMs: 2 * 60_000,
   hookTimeoutMs: 10 * 60_000,
   hookGraceMs: 5_000,
@@ -186,7 +186,7 @@ const timesDefault = {
   userGraceMs: 5 * 60_000,
   balancerDelayMs: balancerDelayMsDefault,
 } as const;
-type Times = { readonly [name in keyof typeof timesDefault]: number };
+type Durations = { readonly [name in keyof typeof defaultDurations]: number };
 
 /** Node's timers fire immediately if the delay is more than 2^31 ms. */
 const msMax = 24 * 24 * 3_600_000;
@@ -203,7 +203,7 @@ export class LinuxHost implements Host {
   readonly installer: Installer | undefined;
   readonly trialBoot: GrubTrials | undefined;
   readonly #options: LinuxHostOptions;
-  readonly #times: Times;
+  readonly #times: Durations;
   readonly #checks: readonly Check[];
   readonly #readyChecks: readonly Check[];
   readonly #root: string;
@@ -214,7 +214,7 @@ export class LinuxHost implements Host {
   readonly #service: Service;
   #isAnswering = false;
   /** The cancellation signal of the most recent drain. */
-  #calledOff: AbortSignal | undefined;
+  #canceled: AbortSignal | undefined;
   #onNeedChange = (): void => {};
   #bootId: string | undefined;
   #isDrained = false;
@@ -223,7 +223,7 @@ export class LinuxHost implements Host {
   /** @throws {PolicyError} if a check, command or duration is invalid. */
   constructor(options: LinuxHostOptions = {}) {
     this.#options = options;
-    this.#times = checkedTimes(options);
+    this.#times = checkedDurations(options);
     const { serves, checks = [], readyChecks = [] } = options;
     const address = serves === undefined ? undefined : servedAddress(serves);
     const served = serves === undefined ? [] : [serves];
@@ -247,17 +247,17 @@ export class LinuxHost implements Host {
       timeoutMs: this.#times.sourceTimeoutMs,
       sources: options.sources,
       trials: this.trialBoot,
-      isRehearsal: this.#isRehearsal,
+      isRehearsal: this.#isSimulatedBoot,
     });
   }
 
-  get #isRehearsal(): boolean {
+  get #isSimulatedBoot(): boolean {
     return this.#options.bootIdFile !== undefined && this.#root === '/';
   }
 
   #installerOf(text: string): LinuxInstaller {
     const { stateDirectory } = this.#options;
-    const { NOTIFY_SOCKET: _, ...env } = withoutLogin(this.#env);
+    const { NOTIFY_SOCKET: _, ...env } = withoutCredentials(this.#env);
     const folder = resolve(stateDirectory ?? '', 'installation');
     const system = parseSystem(text, env, folder);
     if (stateDirectory === undefined) throw new PolicyError('install requires stateDirectory');
@@ -267,7 +267,7 @@ export class LinuxHost implements Host {
       hasSystemd: () => hasSystemd(this.#system(never)),
     });
     const restartsServices = async (): Promise<boolean> =>
-      !this.#isRehearsal && hasNeedrestart(this.#system(never));
+      !this.#isSimulatedBoot && hasNeedrestart(this.#system(never));
     const root = this.#root;
     const versions = new InstalledVersions({ path: resolve(folder, 'versions'), root, env });
     return new LinuxInstaller({ system, job, versions, root, env, restartsServices });
@@ -289,8 +289,8 @@ export class LinuxHost implements Host {
       healthPort: port === undefined ? undefined : { port, delayMs, checkService },
       hasDrainCommand: drainCommand !== undefined,
       drainMs: this.#times.hookTimeoutMs,
-      isDrained: this.#hasFile(drainedName),
-      notes: { has: (name) => this.#hasFile(name), keep: (name, is) => this.#keepFile(name, is) },
+      isDrained: this.#hasFile(drainedFile),
+      notes: { has: (name) => this.#hasFile(name), keep: (name, is) => this.#setFlagFile(name, is) },
       log: this.#log,
       onChange: () => this.#onNeedChange(),
     });
@@ -314,14 +314,14 @@ export class LinuxHost implements Host {
   async leaveBalancers(): Promise<void> {
     if (this.#service.agentCheck === undefined || this.#service.isServing) return;
     const late = new LinkedController().abortAfter(systemClock, leaveMsMax);
-    await late.during((signal) => this.#takeDrainBack(signal));
+    await late.during((signal) => this.#undoDrain(signal));
   }
 
-  async #takeDrainBack(signal: AbortSignal): Promise<void> {
+  async #undoDrain(signal: AbortSignal): Promise<void> {
     const system = this.#system(signal);
     if ((await hasSystemd(system)) && (await isStopping(system))) return;
     const mayServe =
-      this.#calledOff?.aborted === true &&
+      this.#canceled?.aborted === true &&
       (await runChecks(this.#readyChecks, this.#checkContext(signal))).isGreen;
     if (!mayServe || !(await this.#service.undrain(signal)).isDone)
       return this.#log(
@@ -329,7 +329,7 @@ export class LinuxHost implements Host {
       );
     this.#log('drain canceled');
     // The next agent must still run the undrain command.
-    if (this.#options.drainCommand === undefined) await this.#keepDrained(false);
+    if (this.#options.drainCommand === undefined) await this.#setDrained(false);
   }
 
   setBalancers(pages: readonly string[], name: string): void {
@@ -376,8 +376,8 @@ export class LinuxHost implements Host {
       stateDirectory === undefined ? undefined : await readLastReboot(stateDirectory);
     // The boot ID of a container changes without a reboot of the kernel.
     const uptimeMs = bootIdFile === undefined ? await readUptimeMs(this.#root) : undefined;
-    const isDrained = this.#hasFile(drainedName);
-    const wasStoppedCleanly = this.#hasFile(stoppedName);
+    const isDrained = this.#hasFile(drainedFile);
+    const wasStoppedCleanly = this.#hasFile(stoppedFile);
     return {
       hardware,
       hardwareAliases,
@@ -389,7 +389,7 @@ export class LinuxHost implements Host {
   }
 
   recordCleanStop(isStopped: boolean): Promise<void> {
-    return this.#keepFile(stoppedName, isStopped);
+    return this.#setFlagFile(stoppedFile, isStopped);
   }
 
   /** Returns the running version, or `unknownVersion` if the version command fails. */
@@ -401,7 +401,7 @@ export class LinuxHost implements Host {
     );
   }
 
-  holdBack({ versions, packages }: Stopped): void {
+  holdBack({ versions, packages }: BlockedUpdates): void {
     this.trialBoot?.holdBack(versions);
     this.#installer?.holdBack(packages);
   }
@@ -483,7 +483,7 @@ export class LinuxHost implements Host {
     if (lastCommand === undefined) return false;
     const timeoutMs = this.#times.sourceTimeoutMs;
     const end = await runShell(lastCommand, { env: this.#env, timeoutMs, signal });
-    const isKnown = hasAnswered(end);
+    const isKnown = ranToCompletion(end);
     if (!isKnown && !signal.aborted) {
       this.#log(
         `command "${oneLine(lastCommand, 100)}" failed, so this host will reboot last: ${failureOf(end)}`,
@@ -496,10 +496,10 @@ export class LinuxHost implements Host {
     facts: HookFacts,
     signal: AbortSignal,
     onWait: OnWait = async () => {},
-    calledOff?: AbortSignal,
+    canceled?: AbortSignal,
   ): Promise<HookResult> {
-    this.#calledOff = calledOff;
-    const wanted = new LinkedController(signal, calledOff);
+    this.#canceled = canceled;
+    const wanted = new LinkedController(signal, canceled);
     let isShown = false;
     const show: OnWait = async (wait) => {
       if (wait !== undefined || isShown) await onWait(wait);
@@ -527,7 +527,7 @@ export class LinuxHost implements Host {
       await this.#awaitUsers(ofWaits, onWait);
       if (ofWaits.aborted) return { isDone: false, why: 'aborted' };
     }
-    if ((serves ?? drainCommand) !== undefined) await this.#keepDrained(true);
+    if ((serves ?? drainCommand) !== undefined) await this.#setDrained(true);
     const runCommand = (): Promise<HookResult> =>
       this.#runHook('drain', drainCommand, facts, ofCommand);
     if (dryRun === true) return runCommand();
@@ -538,8 +538,8 @@ export class LinuxHost implements Host {
     };
     // The drain command may stop the service, so it runs last unless it is what diverts the
     // traffic.
-    const isAsked = this.#service.askedBy !== 'nobody';
-    for (const step of isAsked ? [drainService, runCommand] : [runCommand, drainService]) {
+    const isProbed = this.#service.askedBy !== 'nobody';
+    for (const step of isProbed ? [drainService, runCommand] : [runCommand, drainService]) {
       const result = await step();
       if (!result.isDone) return result;
     }
@@ -551,12 +551,12 @@ export class LinuxHost implements Host {
   async #prepareInstallation(signal: AbortSignal): Promise<void> {
     this.#service.prepareInstallation();
     const { isGreen } = await runChecks(this.#readyChecks, this.#checkContext(signal));
-    await this.#keepFile(readyName, isGreen);
+    await this.#setFlagFile(readyFile, isGreen);
   }
 
   async #awaitUsers(signal: AbortSignal, onWait: OnWait): Promise<void> {
     const options = { ...this.#hookOptions(signal), env: { ...this.#env, LC_ALL: 'C' } };
-    const users = await loggedIn(options);
+    const users = await loggedInUsers(options);
     if (users.length === 0) return;
     const ms = this.#times.userGraceMs;
     this.#log(`warned logged-in users: ${users.join('; ')}`);
@@ -569,7 +569,7 @@ export class LinuxHost implements Host {
     const why = await this.#whyBooting(signal);
     if (why !== undefined) return { isGreen: false, why };
     // Without a reboot, whatever the drain command stopped stays down until the undrain.
-    const mayBeStopped = this.#options.drainCommand !== undefined && !this.#hasFile(readyName);
+    const mayBeStopped = this.#options.drainCommand !== undefined && !this.#hasFile(readyFile);
     if (mayBeStopped && (await this.#wasDrainedInThisBoot())) return { isGreen: true };
     return this.#runWithBalancers(this.#readyChecks, signal);
   }
@@ -584,7 +584,7 @@ export class LinuxHost implements Host {
   async #wasDrainedInThisBoot(): Promise<boolean> {
     const { stateDirectory } = this.#options;
     if (this.#isDrained || stateDirectory === undefined) return this.#isDrained;
-    const drainedIn = await readSmallFile(join(stateDirectory, drainedName)).catch(() => undefined);
+    const drainedIn = await readSmallFile(join(stateDirectory, drainedFile)).catch(() => undefined);
     return drainedIn === (await this.bootId().catch(() => 'unknown'));
   }
 
@@ -594,18 +594,18 @@ export class LinuxHost implements Host {
       this.#log(`cannot update the GRUB environment: ${disarmed.why}`);
     const ofCommand = await this.#runHook('undrain', this.#options.undrainCommand, facts, signal);
     const result = ofCommand.isDone ? await this.#service.undrain(signal) : ofCommand;
-    if (result.isDone) await this.#keepDrained(false);
+    if (result.isDone) await this.#setDrained(false);
     return result;
   }
 
-  async #keepDrained(is: boolean): Promise<void> {
+  async #setDrained(is: boolean): Promise<void> {
     this.#isDrained = is;
-    if (!is) await this.#keepFile(readyName, false);
-    await this.#keepFile(drainedName, is);
+    if (!is) await this.#setFlagFile(readyFile, false);
+    await this.#setFlagFile(drainedFile, is);
   }
 
   /** Writes or removes a file of the state directory. */
-  async #keepFile(name: string, is: boolean): Promise<void> {
+  async #setFlagFile(name: string, is: boolean): Promise<void> {
     const { stateDirectory, dryRun } = this.#options;
     if (stateDirectory === undefined || dryRun) return;
     const path = join(stateDirectory, name);
@@ -641,7 +641,7 @@ export class LinuxHost implements Host {
     const { rebootCommand, dryRun } = this.#options;
     const armed = dryRun ? undefined : await this.trialBoot?.arm();
     if (armed?.isDone === false) return armed;
-    if (!dryRun) await this.#keepReboot(facts);
+    if (!dryRun) await this.#recordReboot(facts);
     if (rebootCommand !== undefined) {
       return this.#runHook('reboot', rebootCommand, facts, signal);
     }
@@ -666,7 +666,7 @@ export class LinuxHost implements Host {
     return hasPath(this.#root, '/run/systemd/shutdown/scheduled');
   }
 
-  async #keepReboot({ grant }: HookFacts): Promise<void> {
+  async #recordReboot({ grant }: HookFacts): Promise<void> {
     const { stateDirectory } = this.#options;
     if (stateDirectory === undefined) return;
     try {
@@ -688,7 +688,7 @@ export class LinuxHost implements Host {
   }
 
   async #runHook(
-    phase: Phase,
+    phase: HookPhase,
     line: string | undefined,
     facts: HookFacts,
     signal: AbortSignal,
@@ -702,12 +702,12 @@ export class LinuxHost implements Host {
     return end.code === 0 ? done : { isDone: false, why: `${phase} command: ${failureOf(end)}` };
   }
 
-  #logDryRun(phase: Phase, line: string, { grant, reason }: HookFacts): HookResult {
+  #logDryRun(phase: HookPhase, line: string, { grant, reason }: HookFacts): HookResult {
     this.#log(`dry run, ${phase} not run: ${line} (grant ${grant}, ${oneLine(reason, 200)})`);
     return done;
   }
 
-  #environment(phase: Phase, facts: HookFacts): NodeJS.ProcessEnv {
+  #environment(phase: HookPhase, facts: HookFacts): NodeJS.ProcessEnv {
     return {
       ...this.#env,
       LOCKSTEP_HOST: facts.id,
@@ -771,11 +771,11 @@ const commandOptions = [
  * Returns whether a reboot command was killed by a signal, possibly from the shutdown that it
  * started.
  */
-function isKilled({ kind, code = 0 }: CommandEnd): boolean {
+function isKilled({ kind, code = 0 }: CommandResult): boolean {
   return kind === 'signalled' || (code > 128 && code <= 128 + 64);
 }
 
-function systemctlFailure(end: CommandEnd): string {
+function systemctlFailure(end: CommandResult): string {
   const instead = 'use --reboot-command to specify how to reboot this host';
   if (end.kind === 'missing') {
     return `systemctl is not installed; ${instead}`;
@@ -783,10 +783,10 @@ function systemctlFailure(end: CommandEnd): string {
   return `systemctl reboot: ${failureOf(end)}`;
 }
 
-function checkedTimes(options: LinuxHostOptions): Times {
-  const times = { ...timesDefault } as { -readonly [name in keyof Times]: number };
-  for (const name of Object.keys(timesDefault) as (keyof Times)[]) {
-    const ms = options[name] ?? timesDefault[name];
+function checkedDurations(options: LinuxHostOptions): Durations {
+  const times = { ...defaultDurations } as { -readonly [name in keyof Durations]: number };
+  for (const name of Object.keys(defaultDurations) as (keyof Durations)[]) {
+    const ms = options[name] ?? defaultDurations[name];
     if (!(ms > 0 && ms <= msMax)) {
       const most = durationText(msMax);
       throw new PolicyError(
@@ -800,18 +800,18 @@ function checkedTimes(options: LinuxHostOptions): Times {
 
 type LastReboot = NonNullable<MachineFacts['lastReboot']>;
 
-const fileName = 'last-reboot.json';
+const lastRebootFile = 'last-reboot.json';
 /** Exists from the drain to the undrain, and holds the boot ID of the drain. */
-const drainedName = 'drained';
+const drainedFile = 'drained';
 /** Exists from a graceful shutdown of the agent until its next registration. */
-const stoppedName = 'stopped';
+const stoppedFile = 'stopped';
 /** Exists until the undrain if the ready checks passed between the drain and an installation. */
-const readyName = 'was-ready';
+const readyFile = 'was-ready';
 
 /** Returns undefined if the agent has not rebooted this host yet, or the file is damaged. */
 async function readLastReboot(directory: string): Promise<LastReboot | undefined> {
   try {
-    const found: unknown = JSON.parse((await readSmallFile(join(directory, fileName))) ?? '');
+    const found: unknown = JSON.parse((await readSmallFile(join(directory, lastRebootFile))) ?? '');
     if (!isObject(found)) return undefined;
     const { grant, bootId } = found;
     return typeof grant === 'string' && typeof bootId === 'string' ? { grant, bootId } : undefined;
@@ -821,5 +821,5 @@ async function readLastReboot(directory: string): Promise<LastReboot | undefined
 }
 
 function writeLastReboot(directory: string, last: LastReboot): Promise<void> {
-  return writeSmallFile(join(directory, fileName), `${JSON.stringify(last)}\n`);
+  return writeSmallFile(join(directory, lastRebootFile), `${JSON.stringify(last)}\n`);
 }

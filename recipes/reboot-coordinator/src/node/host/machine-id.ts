@@ -2,7 +2,7 @@ import { createHash, createHmac } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { OtherCoordinator } from '../../policy/records/slots-elsewhere.ts';
-import { belowRoot } from './below-root.ts';
+import { resolveInRoot } from './below-root.ts';
 import { readSmallFile } from './small-file.ts';
 
 /** Thrown when this host is misconfigured. The message explains how to fix it. */
@@ -45,7 +45,7 @@ export function applicationMachineId(machineId: string): string {
  * @throws {HostError} if the file is missing or contains no valid machine ID.
  */
 export async function readMachineId(root = '/'): Promise<string> {
-  const path = await belowRoot(root, '/etc/machine-id');
+  const path = await resolveInRoot(root, '/etc/machine-id');
   const fix = 'run "systemd-machine-id-setup", or set a unique ID for this host with --id';
   const id = (await read(path, fix)).trim();
   if (id === '') throw new HostError(`${path} is empty; ${fix}`);

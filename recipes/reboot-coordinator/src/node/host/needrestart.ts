@@ -20,7 +20,7 @@ const ownUnits = ['lockstep.service', 'lockstep-reboot-agent.service'];
  * Results expire because an operator may restart the services manually, and errors may be
  * transient.
  */
-const askAgainMs = 10 * 60_000;
+const cacheMs = 10 * 60_000;
 const outputBytesMax = 1024 * 1024;
 
 export async function hasNeedrestart({
@@ -45,15 +45,15 @@ export function needrestartSource(now: () => number = () => performance.now()): 
       if (last?.changedAt === changedAt && now() < last.until) return last.need;
       const obstacle = await packageObstacle(context.root);
       if (obstacle !== undefined) return { needed: 'unknown', why: obstacle.why };
-      const need = await askNeedrestart(context);
-      const until = need.needed === 'no' ? Number.POSITIVE_INFINITY : now() + askAgainMs;
+      const need = await runNeedrestart(context);
+      const until = need.needed === 'no' ? Number.POSITIVE_INFINITY : now() + cacheMs;
       if (!context.signal.aborted) last = { changedAt, until, need };
       return need;
     },
   };
 }
 
-async function askNeedrestart(context: SourceContext): Promise<Need> {
+async function runNeedrestart(context: SourceContext): Promise<Need> {
   const words = ['needrestart', '-b', '-l', '-r', 'l'];
   const end = await runProgram(words, { ...context, outputBytesMax });
   if (end.code !== 0 || !/^NEEDRESTART-VER:/m.test(end.output))

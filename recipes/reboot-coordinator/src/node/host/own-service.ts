@@ -4,10 +4,10 @@ import { runProgram } from './shell-command.ts';
 import { readSmallFile } from './small-file.ts';
 
 /** The unit that Lockstep's packages install. */
-const packaged = 'lockstep-reboot-agent.service';
+const packagedUnit = 'lockstep-reboot-agent.service';
 const systemctlMs = 10_000;
 /** Unit file states in which the unit doesn't start at boot, unless another unit pulls it in. */
-const lostStates = ['disabled', 'enabled-runtime', 'linked', 'linked-runtime', 'transient'];
+const notEnabledStates = ['disabled', 'enabled-runtime', 'linked', 'linked-runtime', 'transient'];
 
 /**
  * Returns a warning if the agent runs under systemd but won't start after a reboot, which would
@@ -20,7 +20,7 @@ export async function disabledService(
   context: RivalContext,
   pid: number | undefined,
 ): Promise<string | undefined> {
-  const unit = pid === undefined ? packaged : await serviceOf(pid, context);
+  const unit = pid === undefined ? packagedUnit : await serviceOf(pid, context);
   if (unit === undefined) return undefined;
   const names = ['MainPID', 'UnitFileState', 'WantedBy', 'RequiredBy', 'TriggeredBy'];
   const { env, signal } = context;
@@ -34,7 +34,7 @@ export async function disabledService(
   const state = properties.get('UnitFileState') ?? '';
   const starters = ['WantedBy', 'RequiredBy', 'TriggeredBy'].map((name) => properties.get(name));
   const isStarted = state !== 'enabled-runtime' && starters.some((units) => units);
-  if (!lostStates.includes(state) || isStarted) return undefined;
+  if (!notEnabledStates.includes(state) || isStarted) return undefined;
   const advice =
     state === 'transient' ? 'install the agent as a service' : `run "systemctl enable ${unit}"`;
   return `this host's slot will not be released after a reboot because systemd does not start ${unit} at boot (${state}); ${advice}`;

@@ -5,7 +5,7 @@
 import type { BigIntStats } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import type { Obstacle } from '../../agent/host.ts';
-import { belowRoot } from './below-root.ts';
+import { resolveInRoot } from './below-root.ts';
 import { namesIn, textOf } from './host-files.ts';
 import { readUptimeMs } from './machine-id.ts';
 import { namesText, oneLine } from './sentence.ts';
@@ -40,17 +40,17 @@ export async function isSinceBoot(root: string, at: number): Promise<boolean> {
 }
 
 export async function packageObstacle(root: string): Promise<Obstacle | undefined> {
-  const installing = await installation(root);
+  const installing = await runningInstallation(root);
   if (installing !== undefined) return installing;
   const why = await whyUnfinished(root);
   if (why === undefined) return undefined;
   // An installation may have begun meanwhile.
-  return (await installation(root)) ?? { cause: 'half-installed', why };
+  return (await runningInstallation(root)) ?? { cause: 'half-installed', why };
 }
 
-async function installation(root: string): Promise<Obstacle | undefined> {
+async function runningInstallation(root: string): Promise<Obstacle | undefined> {
   // A container that has the files of the host may lack the host's /proc.
-  const locks = await belowRoot(root, '/proc/locks')
+  const locks = await resolveInRoot(root, '/proc/locks')
     .then((path) => readFile(path, 'utf8'))
     .catch(() => readFile('/proc/locks', 'utf8'))
     .catch(() => '');
@@ -79,7 +79,7 @@ async function holderOf(
     if (deviceNumber(BigInt(`0x${major}`), BigInt(`0x${minor}`)) === file.dev) return pid;
     // On Btrfs and overlayfs, `/proc/locks` reports a different device than `stat` does.
     for (const descriptor of await namesIn(root, `/proc/${pid}/fd`)) {
-      const folder = await belowRoot(root, `/proc/${pid}/fd`);
+      const folder = await resolveInRoot(root, `/proc/${pid}/fd`);
       const open = await stat(`${folder}/${descriptor}`, { bigint: true }).catch(() => undefined);
       if (open?.dev === file.dev && open.ino === file.ino) return pid;
     }
@@ -93,7 +93,7 @@ function deviceNumber(major: bigint, minor: bigint): bigint {
 }
 
 function statOf(root: string, path: string): Promise<BigIntStats | undefined> {
-  return belowRoot(root, path)
+  return resolveInRoot(root, path)
     .then((found) => stat(found, { bigint: true }))
     .catch(() => undefined);
 }
@@ -105,7 +105,7 @@ async function whyUnfinished(root: string): Promise<string | undefined> {
   if (journal.some((name) => /^\d+$/.test(name))) return `dpkg was interrupted; ${advice}`;
   let database: string;
   try {
-    database = await readFile(await belowRoot(root, '/var/lib/dpkg/status'), 'utf8');
+    database = await readFile(await resolveInRoot(root, '/var/lib/dpkg/status'), 'utf8');
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     return code === 'ENOENT' ? undefined : `cannot read the dpkg database: ${message}`;

@@ -13,13 +13,13 @@ export interface Rule {
   readonly pendingSince: readonly number[];
 }
 
-export interface Start {
+export interface ServerStart {
   readonly startedAt: number;
   /** When the server began to collect samples and to evaluate rules. */
   readonly readyAt: number;
 }
 
-export interface Answer<Data> {
+export interface ApiResponse<Data> {
   readonly data?: Data;
   /** Thanos and Mimir add warnings if some of their sources have not answered. */
   readonly warnings?: readonly unknown[];
@@ -93,7 +93,7 @@ function stateOf({ state, health }: ListedRule, evaluatedAt: number): Rule['stat
 export async function readStart(
   alertsUrl: string,
   signal: AbortSignal,
-): Promise<Start | undefined> {
+): Promise<ServerStart | undefined> {
   const info = await optionalText(new URL('status/runtimeinfo', alertsUrl), signal);
   const { data } = answerIn<{ startTime?: string; lastConfigTime?: string }>(info);
   if (data?.startTime !== undefined) {
@@ -125,7 +125,7 @@ async function optionalText(url: URL, signal: AbortSignal): Promise<string> {
   return '';
 }
 
-export function answerIn<Data>(text: string): Answer<Data> {
+export function answerIn<Data>(text: string): ApiResponse<Data> {
   try {
     return JSON.parse(text) ?? {};
   } catch {

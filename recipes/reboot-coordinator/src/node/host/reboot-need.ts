@@ -20,7 +20,7 @@ export interface NeedOptions extends Omit<SourceContext, 'signal'> {
   readonly isRehearsal: boolean;
 }
 
-const silent: Source = { name: debianSource.name, ask: async () => ({ needed: 'no' }) };
+const mutedSource: Source = { name: debianSource.name, ask: async () => ({ needed: 'no' }) };
 
 export class RebootNeed {
   readonly #options: NeedOptions;
@@ -42,9 +42,9 @@ export class RebootNeed {
     const { root, env, timeoutMs, trials } = this.#options;
     const heldBack = await trials?.heldBack();
     const sources = await this.sources();
-    const isAnswered = heldBack !== undefined && (await this.#asksOnlyForStoppedKernels());
+    const mutesDebian = heldBack !== undefined && (await this.#isOnlyForBlockedKernels());
     const asked = sources.map((one) =>
-      isAnswered && one.name === debianSource.name ? silent : one,
+      mutesDebian && one.name === debianSource.name ? mutedSource : one,
     );
     const need = await askAll(asked, { root, env, timeoutMs, signal });
     if (signal.aborted) return { needed: 'unknown', why: 'aborted' };
@@ -64,7 +64,7 @@ export class RebootNeed {
   }
 
   /** Returns whether `/run/reboot-required` exists for kernels that a reboot would not start. */
-  async #asksOnlyForStoppedKernels(): Promise<boolean> {
+  async #isOnlyForBlockedKernels(): Promise<boolean> {
     const { root, trials } = this.#options;
     // Ubuntu lists this package beside each kernel.
     const names = (await debianPackages(root)).filter((name) => name !== 'linux-base');

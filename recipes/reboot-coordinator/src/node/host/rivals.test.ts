@@ -7,18 +7,18 @@ const apt = 'etc/apt/apt.conf.d';
 const signal = new AbortController().signal;
 
 /** By default there is no systemctl, so only files are examined. */
-async function rivalsOf(root: FakeRoot, env = root.bareEnv): Promise<string> {
+async function conflictsOf(root: FakeRoot, env = root.bareEnv): Promise<string> {
   return (await findRivals({ root: root.path, env, signal })).join('\n');
 }
 
 function withApt(t: TestContext, text: string): Promise<string> {
   const root = new FakeRoot(t);
   root.write(`${apt}/50unattended-upgrades`, text);
-  return rivalsOf(root);
+  return conflictsOf(root);
 }
 
 test('findRivals returns nothing when no other program is installed', async (t) => {
-  assert.equal(await rivalsOf(new FakeRoot(t)), '');
+  assert.equal(await conflictsOf(new FakeRoot(t)), '');
 });
 
 test('findRivals reports unattended-upgrades when its configuration enables reboots, in any notation', async (t) => {
@@ -46,19 +46,19 @@ test('findRivals uses the last value of several apt files, and ignores backup co
   root.write(`${apt}/50unattended-upgrades`, setting('true'));
   root.write(`${apt}/60ours`, setting('false'));
   root.write(`${apt}/70copy.dpkg-old`, setting('true'));
-  assert.equal(await rivalsOf(root), '');
+  assert.equal(await conflictsOf(root), '');
   root.write(`${apt}/80theirs.conf`, setting('true'));
-  assert.match(await rivalsOf(root), /80theirs\.conf/);
+  assert.match(await conflictsOf(root), /80theirs\.conf/);
   root.write(`${apt}/90.local.conf`, setting('false'));
-  assert.equal(await rivalsOf(root), '', 'apt reads names with periods that end with .conf');
+  assert.equal(await conflictsOf(root), '', 'apt reads names with periods that end with .conf');
 });
 
 test('findRivals reports dnf-automatic when its configuration enables reboots', async (t) => {
   const root = new FakeRoot(t);
   root.write('etc/dnf/automatic.conf', '[commands]\nreboot = never\n');
-  assert.equal(await rivalsOf(root), '');
+  assert.equal(await conflictsOf(root), '');
   root.write('etc/dnf/automatic.conf', '[commands]\nreboot = when-needed\n');
-  assert.match(await rivalsOf(root), /dnf-automatic.*when-needed.*reboot = never/);
+  assert.match(await conflictsOf(root), /dnf-automatic.*when-needed.*reboot = never/);
 });
 
 test('findRivals finds enabled units by their links when systemctl is missing', async (t) => {
@@ -66,7 +66,7 @@ test('findRivals finds enabled units by their links when systemctl is missing', 
   for (const unit of ['locksmithd', 'rebootmgr', 'zincati']) {
     root.write(`etc/systemd/system/multi-user.target.wants/${unit}.service`);
   }
-  assert.match(await rivalsOf(root), /^locksmithd.*\nrebootmgr.*\nzincati.*$/);
+  assert.match(await conflictsOf(root), /^locksmithd.*\nrebootmgr.*\nzincati.*$/);
 });
 
 test('findRivals calls systemctl with the root to find enabled units', async (t) => {
@@ -76,16 +76,16 @@ test('findRivals calls systemctl with the root to find enabled units', async (t)
     'case "$*" in *locksmithd*) echo enabled;; *) echo masked; exit 1;; esac',
   );
   root.write('etc/systemd/system/multi-user.target.wants/zincati.service');
-  assert.match(await rivalsOf(root, root.env), /^locksmithd.*systemctl mask[^\n]*$/);
+  assert.match(await conflictsOf(root, root.env), /^locksmithd.*systemctl mask[^\n]*$/);
   assert.ok(root.callsOf('systemctl').includes(`--root=${root.path} is-enabled zincati.service`));
 });
 
 test('findRivals finds a unit that the OS image enables, although systemctl reports it as static', async (t) => {
   const root = new FakeRoot(t);
   root.program('systemctl', 'echo static');
-  assert.equal(await rivalsOf(root, root.env), '');
+  assert.equal(await conflictsOf(root, root.env), '');
   root.write('usr/lib/systemd/system/multi-user.target.wants/locksmithd.service');
-  assert.match(await rivalsOf(root, root.env), /^locksmithd[^\n]*$/);
+  assert.match(await conflictsOf(root, root.env), /^locksmithd[^\n]*$/);
 });
 
 test('findRivals ignores an enabled unit when its configuration disables reboots', async (t) => {
@@ -94,7 +94,7 @@ test('findRivals ignores an enabled unit when its configuration disables reboots
   root.write('etc/flatcar/update.conf', 'GROUP=stable\nREBOOT_STRATEGY=off\n');
   root.write('etc/rebootmgr.conf', '[rebootmgr]\nstrategy=off\n');
   root.write('etc/zincati/config.d/90-off.toml', '[updates]\nenabled = false\n');
-  assert.equal(await rivalsOf(root, root.env), '');
+  assert.equal(await conflictsOf(root, root.env), '');
 });
 
 test('findRivals reads the configuration of rebootmgr 3, and of zincati in /run', async (t) => {
@@ -103,17 +103,17 @@ test('findRivals reads the configuration of rebootmgr 3, and of zincati in /run'
   root.program('systemctl', enabled);
   root.write('run/zincati/config.d/90-off.toml', '[updates]\nenabled = false\n');
   root.write('etc/rebootmgr/rebootmgr.conf', '[rebootmgr]\nstrategy=off\n');
-  assert.equal(await rivalsOf(root, root.env), '');
+  assert.equal(await conflictsOf(root, root.env), '');
   root.write('etc/rebootmgr/rebootmgr.conf.d/50-ours.conf', '[rebootmgr]\nstrategy=instantly\n');
-  assert.match(await rivalsOf(root, root.env), /^rebootmgr/);
+  assert.match(await conflictsOf(root, root.env), /^rebootmgr/);
 });
 
 test('findRivals reports kured when its pod has log files', async (t) => {
   const root = new FakeRoot(t);
   root.write('var/log/pods/kube-system_other-x_1/kured.log');
-  assert.equal(await rivalsOf(root), '');
+  assert.equal(await conflictsOf(root), '');
   root.write('var/log/pods/kube-system_kured-5v9xk_0d1e/kured/0.log');
-  assert.match(await rivalsOf(root), /kured/);
+  assert.match(await conflictsOf(root), /kured/);
 });
 
 test("needrestart is reported if it restarts services automatically, as it does by default on Ubuntu 24.04", async (t) => {
@@ -161,15 +161,15 @@ test('a timer that is still switched off is named', async (t) => {
 
 test('Update-Days is named for an agent that installs, in each notation', async (t) => {
   const root = new FakeRoot(t);
-  const rivals = () => findRivals({ root: root.path, env: root.bareEnv, signal, installs: true });
+  const conflicts = () => findRivals({ root: root.path, env: root.bareEnv, signal, installs: true });
   for (const setting of [
     'Update-Days {"Sat";"Sun"};',
     'Update-Days:: "6";',
     'Update-Days{ "Sat"; };',
   ]) {
     root.write(`${apt}/50unattended-upgrades`, `Unattended-Upgrade::${setting}`);
-    assert.match(String(await rivals()), /remove Unattended-Upgrade::Update-Days and .*--window/);
+    assert.match(String(await conflicts()), /remove Unattended-Upgrade::Update-Days and .*--window/);
     root.write(`${apt}/50unattended-upgrades`, `// Unattended-Upgrade::${setting}`);
-    assert.deepEqual(await rivals(), []);
+    assert.deepEqual(await conflicts(), []);
   }
 });

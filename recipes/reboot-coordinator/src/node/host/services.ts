@@ -36,7 +36,7 @@ export async function runningServices(context: SystemContext): Promise<Services>
   const units = await showUnits(['*.service'], properties, context);
   if ('fault' in units) return units;
   if (units.value.length === 0) return { fault: 'systemctl show listed no services' };
-  const running = units.value.filter((unit) => startsAtBoot(unit) && works(unit));
+  const running = units.value.filter((unit) => startsAtBoot(unit) && isRunning(unit));
   return { names: running.flatMap((unit) => unit.Id ?? []).sort() };
 }
 
@@ -71,7 +71,7 @@ function startsAtBoot(unit: Unit): boolean {
   return isEnabled(unit) && Boolean(unit.WantedBy || unit.RequiredBy);
 }
 
-function works(unit: Unit): boolean {
+function isRunning(unit: Unit): boolean {
   if (unit.LoadState !== 'loaded') return false;
   if (unit.Type === 'oneshot') return unit.ActiveState === 'active';
   return unit.SubState === 'running' && !hasJustRestarted(unit);
@@ -85,7 +85,7 @@ function faultOf(unit: Unit): string | undefined {
   if (step === 'running' || state === 'reloading') {
     return hasJustRestarted(unit) ? `${name} (restarted ${unit.NRestarts} times)` : undefined;
   }
-  if (hasEndedByItself(unit)) return undefined;
+  if (hasCompleted(unit)) return undefined;
   return `${name} (${state === 'failed' ? state : step})`;
 }
 
@@ -100,7 +100,7 @@ function hasJustRestarted(unit: Unit): boolean {
  * Returns whether a service has finished its work. A daemon that exits counts as dead even with
  * exit code 0, unless a socket, a timer or D-Bus restarts it on demand.
  */
-function hasEndedByItself(unit: Unit): boolean {
+function hasCompleted(unit: Unit): boolean {
   const isOver = unit.SubState === 'dead' || unit.SubState === 'exited';
   if (!isOver || unit.Result !== 'success') return false;
   if (unit.ExecMainCode !== exited) return false;

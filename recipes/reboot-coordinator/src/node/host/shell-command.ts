@@ -16,7 +16,7 @@ export interface CommandOptions {
   readonly outputBytesMax?: number | undefined;
 }
 
-export interface CommandEnd {
+export interface CommandResult {
   /**
    * The exit code; undefined if the command was not started, was killed by a signal, or was terminated by `timeoutMs`
    * or `signal`.
@@ -38,7 +38,7 @@ const graceMsDefault = 5_000;
 /** The maximum time to read output after the exit: a background process may keep the pipe open. */
 const lingerMs = 250;
 
-export function runShell(line: string, options: CommandOptions): Promise<CommandEnd> {
+export function runShell(line: string, options: CommandOptions): Promise<CommandResult> {
   return runProgram(['sh', '-c', line], options);
 }
 
@@ -50,7 +50,7 @@ export function runShell(line: string, options: CommandOptions): Promise<Command
 export async function runProgram(
   words: readonly string[],
   { env, timeoutMs, graceMs = graceMsDefault, signal, outputBytesMax }: CommandOptions,
-): Promise<CommandEnd> {
+): Promise<CommandResult> {
   if (signal?.aborted)
     return {
       kind: 'stopped',
@@ -90,17 +90,17 @@ export async function runProgram(
 }
 
 /** Returns the reason of a failure on one line: how the command ended, and its last output. */
-export function failureOf({ how, lastWords }: CommandEnd): string {
+export function failureOf({ how, lastWords }: CommandResult): string {
   const lastOutput = oneLine(lastWords, 500);
   return lastOutput === '' ? how : `${how}: ${lastOutput}`;
 }
 
 /** The shell exits with 126 or higher if the command couldn't be run or was killed. */
-export function hasAnswered({ code }: CommandEnd): boolean {
+export function ranToCompletion({ code }: CommandResult): boolean {
   return code !== undefined && code < 126;
 }
 
-export function firstLine({ output }: CommandEnd): string | undefined {
+export function firstLine({ output }: CommandResult): string | undefined {
   const line = output.split('\n').find((one) => one.trim() !== '');
   return line === undefined ? undefined : oneLine(line, 200);
 }
@@ -113,7 +113,7 @@ export async function isOnPath(program: string, env: NodeJS.ProcessEnv): Promise
   return found.some(({ status }) => status === 'fulfilled');
 }
 
-function endOf(file: string, exit: Exit): Pick<CommandEnd, 'kind' | 'code' | 'how'> {
+function endOf(file: string, exit: Exit): Pick<CommandResult, 'kind' | 'code' | 'how'> {
   const code = exit.code ?? undefined;
   if (exit.error?.code === 'ENOENT')
     return { kind: 'missing', code, how: `program "${file}" not found` };
@@ -174,20 +174,20 @@ class CapturedOutput {
   }
 
   #add(chunk: Buffer): void {
-    const room = this.#headBytesMax - this.#head.length;
-    if (room > 0) this.#head = Buffer.concat([this.#head, chunk.subarray(0, room)]);
+    const bytesLeft = this.#headBytesMax - this.#head.length;
+    if (bytesLeft > 0) this.#head = Buffer.concat([this.#head, chunk.subarray(0, bytesLeft)]);
     // Copy the bytes: a view would keep the whole chunk in memory.
     this.#tail = Buffer.concat([this.#tail, chunk.subarray(-bytesMax)]);
     if (this.#tail.length > bytesMax) this.#tail = Buffer.from(this.#tail.subarray(-bytesMax));
   }
 }
 
-const loginNames = /^(LOCKSTEP|ETCDCTL)_(USER|PASSWORD|CERT|KEY|TLS_KEY)$/;
+const credentialNames = /^(LOCKSTEP|ETCDCTL)_(USER|PASSWORD|CERT|KEY|TLS_KEY)$/;
 
 /**
  * Returns the environment for a command that comes from a policy or a package, which must not see
  * our credentials.
  */
-export function withoutLogin(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
-  return Object.fromEntries(Object.entries(env).filter(([name]) => !loginNames.test(name)));
+export function withoutCredentials(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  return Object.fromEntries(Object.entries(env).filter(([name]) => !credentialNames.test(name)));
 }

@@ -2,12 +2,12 @@ import { existsSync } from 'node:fs';
 import { isAbsolute } from 'node:path';
 import type { Need } from '../../agent/host.ts';
 import { PolicyError } from '../../policy/fault.ts';
-import { belowRoot } from './below-root.ts';
+import { resolveInRoot } from './below-root.ts';
 import { hasPath, textOf } from './host-files.ts';
 import { hasNeedrestart, needrestartSource } from './needrestart.ts';
 import { oneLine } from './sentence.ts';
 import {
-  type CommandEnd,
+  type CommandResult,
   failureOf,
   firstLine,
   isOnPath,
@@ -180,23 +180,23 @@ export async function askAll(sources: readonly Source[], context: SourceContext)
 }
 
 function answerOf(
-  end: CommandEnd,
+  end: CommandResult,
   { name, yes, reason }: { readonly name: string; readonly yes: number; readonly reason: string },
 ): Need {
   if (end.code === yes) return { needed: 'yes', reason };
   return end.code === 0 ? no : unknown(`${name}: ${failureOf(end)}`);
 }
 
-interface Found {
+interface FoundFile {
   readonly path?: string | undefined;
   readonly need: Need;
 }
 
 /** Returns the first file that exists. Errors other than a missing file give `unknown`. */
-async function firstExisting(root: string, paths: readonly string[]): Promise<Found> {
+async function firstExisting(root: string, paths: readonly string[]): Promise<FoundFile> {
   for (const path of paths) {
     try {
-      const text = await readSmallFile(await belowRoot(root, path));
+      const text = await readSmallFile(await resolveInRoot(root, path));
       if (text === undefined) continue;
       const line = oneLine(text.trim().split('\n')[0] ?? '', 200);
       const reason = line === '' ? path : `${path}: ${line}`;

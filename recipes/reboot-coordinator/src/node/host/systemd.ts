@@ -11,7 +11,7 @@ export interface SystemContext {
 }
 
 /** A program's output, or why it failed. */
-export type Answer<Value> = { readonly value: Value } | { readonly fault: string };
+export type QueryResult<Value> = { readonly value: Value } | { readonly fault: string };
 
 export type Unit = Readonly<Record<string, string | undefined>>;
 
@@ -28,10 +28,10 @@ export async function hasSystemd({ root, env }: Omit<SystemContext, 'signal'>): 
 }
 
 /** Runs a systemd tool and returns its full output, without colors or truncated columns. */
-export async function ask(
+export async function querySystemd(
   words: readonly string[],
   { env, signal }: SystemContext,
-): Promise<Answer<string>> {
+): Promise<QueryResult<string>> {
   const plain = { ...env, LC_ALL: 'C', SYSTEMD_COLORS: '0', SYSTEMD_PAGER: '', COLUMNS: '2000' };
   const end = await runProgram(words, { env: plain, signal, timeoutMs, outputBytesMax });
   if (end.code === 0) return { value: end.output };
@@ -43,9 +43,9 @@ export async function showUnits(
   names: readonly string[],
   properties: readonly string[],
   context: SystemContext,
-): Promise<Answer<readonly Unit[]>> {
+): Promise<QueryResult<readonly Unit[]>> {
   const words = ['systemctl', 'show', `--property=${properties.join()}`, '--', ...names];
-  const shown = await ask(words, context);
+  const shown = await querySystemd(words, context);
   if ('fault' in shown) return shown;
   const blocks = shown.value.split('\n\n').filter((block) => block.trim() !== '');
   const unitIn = (block: string): Unit =>
@@ -58,7 +58,7 @@ const bootTargets = ['multi-user.target', 'boot-complete.target'];
 
 /** Returns why the boot does not count as finished; undefined if it has finished. */
 export async function whyBooting(context: SystemContext): Promise<string | undefined> {
-  const listed = await ask(['systemctl', 'list-jobs', '--no-legend', '--full'], context);
+  const listed = await querySystemd(['systemctl', 'list-jobs', '--no-legend', '--full'], context);
   if ('fault' in listed)
     return `cannot determine whether the host has finished booting: ${listed.fault}`;
   const jobs = [...listed.value.matchAll(/^\s*\d+\s+(\S+)\s+start\s+(\w+)/gm)].map(

@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { durationText } from '../../policy/duration-text.ts';
 import { oneLine } from './sentence.ts';
-import { type CommandEnd, type CommandOptions, runProgram } from './shell-command.ts';
+import { type CommandResult, type CommandOptions, runProgram } from './shell-command.ts';
 
 /** Sends a message to all users, and waits for the grace time, or until all have left. */
 export async function awaitUsers(graceMs: number, options: CommandOptions): Promise<void> {
@@ -13,7 +13,7 @@ export async function awaitUsers(graceMs: number, options: CommandOptions): Prom
   for (let left = graceMs; left > 0; left = until - performance.now()) {
     const { signal } = options;
     await sleep(Math.min(left, pollMs), undefined, { signal }).catch(() => {});
-    if (signal?.aborted || (await loggedIn(options)).length === 0) break;
+    if (signal?.aborted || (await loggedInUsers(options)).length === 0) break;
   }
 }
 
@@ -23,7 +23,7 @@ const pollMs = 5_000;
  * Returns the users who are logged in. logind knows sessions without a terminal, and systems without utmp, where `who`
  * prints nothing; `who` knows logins without PAM, and systems without logind.
  */
-export async function loggedIn(options: CommandOptions): Promise<string[]> {
+export async function loggedInUsers(options: CommandOptions): Promise<string[]> {
   const sessions = await logindSessions(options);
   return sessions.length > 0 ? sessions : linesOf(await runProgram(['who'], options));
 }
@@ -40,14 +40,14 @@ async function logindSessions(options: CommandOptions): Promise<string[]> {
   return shown.output.split(/^(?=Id=)/m).flatMap((text) => {
     const property = (name: string): string =>
       new RegExp(`^${name}=(.*)$`, 'm').exec(text)?.[1] ?? '';
-    const isUser = !notUsers.test(property('Class')) && property('State') !== 'closing';
+    const isUser = !nonUserClasses.test(property('Class')) && property('State') !== 'closing';
     return isUser ? [oneLine(`${property('Name')} ${property('TTY')}`, 100)] : [];
   });
 }
 
 /** The session classes of service managers, cron jobs and login screens. */
-const notUsers = /^(manager|background|greeter|lock-screen|none)/;
+const nonUserClasses = /^(manager|background|greeter|lock-screen|none)/;
 
-function linesOf({ output }: CommandEnd): string[] {
+function linesOf({ output }: CommandResult): string[] {
   return output.split('\n').flatMap((line) => (line.trim() === '' ? [] : [oneLine(line, 100)]));
 }

@@ -1,6 +1,6 @@
 import { watch } from 'node:fs';
 import { basename, dirname } from 'node:path';
-import { belowRoot } from './below-root.ts';
+import { resolveInRoot } from './below-root.ts';
 
 /**
  * Calls `onChange` when one of these files of a host is created, changed or deleted, until the signal aborts. A path that
@@ -15,7 +15,7 @@ export async function watchFiles(
   for (const path of paths) {
     const isFolder = path.endsWith('/');
     try {
-      const folder = await belowRoot(root, isFolder ? path : dirname(path));
+      const folder = await resolveInRoot(root, isFolder ? path : dirname(path));
       const watcher = watch(folder, { signal, persistent: false }, (_, name) => {
         if (isFolder || name === basename(path)) onChange();
       });

@@ -1,7 +1,7 @@
 /** Reads what a dry run of `unattended-upgrade` would install. */
 import { updateDaysText } from '../host/rivals.ts';
 import { namesText } from '../host/sentence.ts';
-import { type CommandEnd, failureOf } from '../host/shell-command.ts';
+import { type CommandResult, failureOf } from '../host/shell-command.ts';
 import { packageName } from './package-system.ts';
 
 /** Packages are given as `name=version`, or as `name:architecture=version` if they are foreign. */
@@ -26,7 +26,7 @@ DPkg::Tools::Options::sed::Version "3";
 const unpackLine = /^(\S+) (\S+) \S+ \S+ [<=>] (\S+) (\S+) \S+ \//gm;
 
 /** @throws Error unless the output says what would be installed, or that nothing would. */
-export function readDryRun(end: CommandEnd): DryRun {
+export function readDryRun(end: CommandResult): DryRun {
   const { output } = end;
   if (/^Skipping update check/m.test(output)) throw new Error(updateDaysText);
   const [, listed] = /^Packages that will be upgraded: ?(.*)$/m.exec(output) ?? [];

@@ -4,7 +4,7 @@ import { mkdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { PendingUpdates } from '../../agent/host.ts';
 import { namesText } from '../host/sentence.ts';
-import { type CommandEnd, failureOf, runProgram } from '../host/shell-command.ts';
+import { type CommandResult, failureOf, runProgram } from '../host/shell-command.ts';
 import { readSmallFile, writeSmallFile } from '../host/small-file.ts';
 import { type DryRun, dryRunSettings, promptsIn, readDryRun } from './apt-dry-run.ts';
 import {
@@ -17,7 +17,7 @@ import {
 
 const database = '/var/lib/dpkg/status';
 const inputs = [database, '/var/lib/apt/lists', '/etc/apt/apt.conf.d'];
-const plain = {
+const nonInteractiveEnv = {
   LC_ALL: 'C.UTF-8',
   LANGUAGE: '',
   DEBIAN_FRONTEND: 'noninteractive',
@@ -29,7 +29,7 @@ const plain = {
  * After a power failure, apt refuses to run until dpkg has finished and broken dependencies are
  * fixed.
  */
-const installation = `if ls /var/lib/dpkg/updates | grep -q '^[0-9]' || dpkg --audit | grep -q .; then
+const installScript = `if ls /var/lib/dpkg/updates | grep -q '^[0-9]' || dpkg --audit | grep -q .; then
   dpkg --force-confold --configure -a
   apt-get --yes --fix-broken --no-remove -o Dpkg::Options::=--force-confold install
 fi
@@ -42,9 +42,9 @@ interface Plan extends DryRun {
 
 /** @param folder stores the extra apt settings, and the packages skipped in the last listing. */
 export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
-  const env = { ...given, ...plain };
+  const env = { ...given, ...nonInteractiveEnv };
   const skippedFile = 'skipped';
-  const run = (line: string, signal: AbortSignal, more?: NodeJS.ProcessEnv): Promise<CommandEnd> =>
+  const run = (line: string, signal: AbortSignal, more?: NodeJS.ProcessEnv): Promise<CommandResult> =>
     runProgram(['sh', '-c', `umask 022; exec ${line} 2>&1`], {
       env: { ...env, ...more },
       signal,
@@ -115,7 +115,7 @@ export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
       const more = skipped.length > 0 && {
         APT_CONFIG: await save('apt.conf', settingsFor(skipped, given.APT_CONFIG)),
       };
-      return { words: ['sh', '-c', installation], env: { ...plain, ...more } };
+      return { words: ['sh', '-c', installScript], env: { ...nonInteractiveEnv, ...more } };
     },
     async resultOf(end, { missing, stopped }, signal) {
       const hasBegun = (await changedAt(database)) >= end.startedAt;

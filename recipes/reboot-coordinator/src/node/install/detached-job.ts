@@ -25,7 +25,7 @@ export interface Job {
   readonly afterSuccess?: string | undefined;
 }
 
-export interface JobEnd {
+export interface JobResult {
   /** Undefined if the job was killed. */
   readonly code: number | undefined;
   /** The end of its output, and the path of the full log. */
@@ -34,13 +34,13 @@ export interface JobEnd {
   readonly startedAt: number;
 }
 
-interface Started {
+interface StartRecord {
   readonly name: string;
   readonly bootId: string;
   readonly startedAt: number;
 }
 
-const lookMs = 500;
+const pollMs = 500;
 const logBytes = 600;
 const logLines = 3;
 
@@ -68,38 +68,38 @@ export class DetachedJob {
    * Runs the program once for this name, or again if a boot has interrupted it.
    * @returns undefined if the signal aborts first. @throws Error if the job cannot be started.
    */
-  async run(name: string, job: Job, signal: AbortSignal): Promise<JobEnd | undefined> {
-    const earlier = await this.#started();
-    if (!(await this.#ends(signal))) return undefined;
+  async run(name: string, job: Job, signal: AbortSignal): Promise<JobResult | undefined> {
+    const earlier = await this.#readStart();
+    if (!(await this.#awaitExit(signal))) return undefined;
     const bootId = await this.#options.bootId();
     const own = earlier?.name === name ? earlier : undefined;
     const hasRun =
       own !== undefined &&
-      ((await this.#number('code')) !== undefined ||
-        (own.bootId === bootId && (await this.#number('pid')) !== undefined));
+      ((await this.#readNumber('code')) !== undefined ||
+        (own.bootId === bootId && (await this.#readNumber('pid')) !== undefined));
     const startedAt = own?.startedAt ?? Date.now();
     if (!hasRun) await this.#start({ name, bootId, startedAt }, job);
-    if (!(await this.#ends(signal))) return undefined;
-    return { code: await this.#number('code'), lastWords: await this.#lastWords(), startedAt };
+    if (!(await this.#awaitExit(signal))) return undefined;
+    return { code: await this.#readNumber('code'), lastWords: await this.#outputTail(), startedAt };
   }
 
   async isRunning(): Promise<boolean> {
-    const [started, pid] = [await this.#started(), await this.#number('pid')];
+    const [started, pid] = [await this.#readStart(), await this.#readNumber('pid')];
     if (pid === undefined || started?.bootId !== (await this.#options.bootId())) return false;
     // The PID may have been reused, and a process that has exited has no command line.
     const line = await readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '');
     return line.includes(join(this.#options.folder, 'run'));
   }
 
-  async #ends(signal: AbortSignal): Promise<boolean> {
+  async #awaitExit(signal: AbortSignal): Promise<boolean> {
     while (await this.isRunning()) {
       if (signal.aborted) return false;
-      await sleep(lookMs);
+      await sleep(pollMs);
     }
     return true;
   }
 
-  async #start(started: Started, job: Job): Promise<void> {
+  async #start(started: StartRecord, job: Job): Promise<void> {
     const { words, env } = job;
     const { folder, hasSystemd } = this.#options;
     await mkdir(folder, { recursive: true, mode: 0o700 });
@@ -130,20 +130,20 @@ export class DetachedJob {
       });
       await once(child, 'spawn');
       child.unref();
-      while ((await this.#number('pid')) === undefined) {
+      while ((await this.#readNumber('pid')) === undefined) {
         const hasEnded = child.exitCode !== null || child.signalCode !== null;
-        if (hasEnded && (await this.#number('pid')) === undefined)
+        if (hasEnded && (await this.#readNumber('pid')) === undefined)
           throw new Error(
-            `${program} failed to start the installation: ${await this.#lastWords()}`,
+            `${program} failed to start the installation: ${await this.#outputTail()}`,
           );
-        await sleep(lookMs / 10);
+        await sleep(pollMs / 10);
       }
     } finally {
       await log.close();
     }
   }
 
-  async #started(): Promise<Started | undefined> {
+  async #readStart(): Promise<StartRecord | undefined> {
     try {
       return JSON.parse(await readFile(join(this.#options.folder, 'started'), 'utf8'));
     } catch {
@@ -151,12 +151,12 @@ export class DetachedJob {
     }
   }
 
-  async #number(name: 'pid' | 'code'): Promise<number | undefined> {
+  async #readNumber(name: 'pid' | 'code'): Promise<number | undefined> {
     const text = await readSmallFile(join(this.#options.folder, name)).catch(() => undefined);
     return /^\d+\n$/.test(text ?? '') ? Number(text) : undefined;
   }
 
-  async #lastWords(): Promise<string> {
+  async #outputTail(): Promise<string> {
     const path = join(this.#options.folder, 'log');
     const position = Math.max(0, (await stat(path)).size - logBytes);
     const file = await open(path);

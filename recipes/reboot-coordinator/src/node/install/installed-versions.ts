@@ -8,7 +8,7 @@ import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { Rollbacks } from '../../agent/host.ts';
 import { policyDefaults } from '../../policy/records/settings.ts';
-import { belowRoot } from '../host/below-root.ts';
+import { resolveInRoot } from '../host/below-root.ts';
 import { runProgram } from '../host/shell-command.ts';
 import { readSmallFile, writeSmallFile } from '../host/small-file.ts';
 import { compareLikeDpkg, compareLikeRpm } from '../host/version-order.ts';
@@ -48,7 +48,7 @@ const databases: readonly Database[] = [
 
 const queryMsMax = 30_000;
 
-interface Installed {
+interface InstalledPackage {
   readonly version: string;
   readonly database: Database;
   /** False if the package is only unpacked, or its scripts or triggers have not succeeded. */
@@ -56,7 +56,7 @@ interface Installed {
 }
 
 /** A line of the file. */
-interface Note {
+interface VersionRecord {
   /** The package as `name=version`, spelled as in the list of updates. */
   readonly listed: string;
   readonly version: string;
@@ -83,7 +83,7 @@ export class InstalledVersions {
   /** Notes the versions after an installation of these packages. @throws Error if it cannot write. */
   async note(packages: readonly string[], signal: AbortSignal): Promise<void> {
     const installed = await this.#installed(signal);
-    const notes = packages.flatMap((listed): Note[] => {
+    const notes = packages.flatMap((listed): VersionRecord[] => {
       const found = installed?.get(packageName(listed));
       return found ? [{ listed, version: found.version, at: Date.now(), state: 'present' }] : [];
     });
@@ -94,7 +94,7 @@ export class InstalledVersions {
 
   /** See `Installer.installedAmong`. A name or version that the database doesn't use never matches. */
   installedAmong(packages: readonly string[], signal: AbortSignal): Promise<string[] | undefined> {
-    const matches = (found: Installed, version: string): boolean =>
+    const matches = (found: InstalledPackage, version: string): boolean =>
       found.isComplete && String(partsOf(found.version)) === String(partsOf(version));
     return this.#filter(packages, matches, signal);
   }
@@ -112,7 +112,7 @@ export class InstalledVersions {
     const notes = await this.#read();
     const installed = notes.length === 0 ? undefined : await this.#installed(signal);
     if (installed === undefined) return;
-    const [downgraded, removed, kept]: [string[], string[], Note[]] = [[], [], []];
+    const [downgraded, removed, kept]: [string[], string[], VersionRecord[]] = [[], [], []];
     for (const note of notes) {
       const now = installed.get(packageName(note.listed));
       if (now !== undefined && isOlder(now, note.version)) downgraded.push(note.listed);
@@ -130,7 +130,7 @@ export class InstalledVersions {
 
   async #filter(
     packages: readonly string[],
-    matches: (found: Installed, version: string) => boolean,
+    matches: (found: InstalledPackage, version: string) => boolean,
     signal: AbortSignal,
   ): Promise<string[] | undefined> {
     const installed = await this.#installed(signal);
@@ -141,11 +141,11 @@ export class InstalledVersions {
     });
   }
 
-  async #read(): Promise<Note[]> {
+  async #read(): Promise<VersionRecord[]> {
     const text = await readSmallFile(this.#options.path, listBytesMax).catch(() => undefined);
     return wordsOf(text ?? '')
       .map(
-        ([listed = '', version = '', at, word]): Note => ({
+        ([listed = '', version = '', at, word]): VersionRecord => ({
           listed,
           version,
           at: Number(at),
@@ -155,7 +155,7 @@ export class InstalledVersions {
       .filter(({ at }) => Date.now() <= at + policyDefaults.failureAgeMs);
   }
 
-  async #write(notes: readonly Note[]): Promise<void> {
+  async #write(notes: readonly VersionRecord[]): Promise<void> {
     const { path } = this.#options;
     const lines = notes.map(
       ({ listed, version, at, state }) => `${listed} ${version} ${at} ${state}\n`,
@@ -168,11 +168,11 @@ export class InstalledVersions {
    * Returns the newest version of each package, under its name with and without the architecture;
    * undefined if no database answers.
    */
-  async #installed(signal: AbortSignal): Promise<Map<string, Installed> | undefined> {
+  async #installed(signal: AbortSignal): Promise<Map<string, InstalledPackage> | undefined> {
     const { root, env } = this.#options;
-    const installed = new Map<string, Installed>();
+    const installed = new Map<string, InstalledPackage>();
     for (const database of databases) {
-      const folder = await belowRoot(root, database.folder).catch(() => '');
+      const folder = await resolveInRoot(root, database.folder).catch(() => '');
       if (!existsSync(folder)) continue;
       const limits = { timeoutMs: queryMsMax, outputBytesMax: listBytesMax };
       const end = await runProgram(database.query(folder), { ...limits, env, signal });
@@ -201,10 +201,10 @@ function wordsOf(text: string): string[][] {
   return text.split('\n').map((line) => line.split(' '));
 }
 
-function isOlder({ version, database }: Installed, other: string): boolean {
+function isOlder({ version, database }: InstalledPackage, other: string): boolean {
   const [own, others] = [partsOf(version), partsOf(other)];
-  const orders = own.map((part, at) => database.compare(part, others[at] ?? ''));
-  return (orders.find((order) => order !== 0) ?? 0) < 0;
+  const comparisons = own.map((part, at) => database.compare(part, others[at] ?? ''));
+  return (comparisons.find((order) => order !== 0) ?? 0) < 0;
 }
 
 /** Splits `EPOCH:VERSION-RELEASE`. */

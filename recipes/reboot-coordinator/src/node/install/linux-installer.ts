@@ -57,7 +57,7 @@ export class LinuxInstaller implements Installer {
    */
   #fault: string | undefined;
   #listed: { readonly stamp: string; readonly pending: PendingUpdates } | undefined;
-  #stopped: readonly string[] = [];
+  #blocked: readonly string[] = [];
   /** When this installer itself last changed the files of the package manager. */
   #ownChangeAt = 0;
   /**
@@ -72,7 +72,7 @@ export class LinuxInstaller implements Installer {
 
   /** Leaves out these packages, each as `name=version`, if the system can. */
   holdBack(packages: readonly string[]): void {
-    this.#stopped = packages;
+    this.#blocked = packages;
   }
 
   async pending(signal: AbortSignal, isDecisive = false): Promise<PendingUpdates> {
@@ -80,7 +80,7 @@ export class LinuxInstaller implements Installer {
     this.#postponedBy = undefined;
     const busy = await packageObstacle(root);
     if (busy !== undefined && this.#listed !== undefined) return this.#listed.pending;
-    const obstacle = busy ?? (await this.#unquiet());
+    const obstacle = busy ?? (await this.#recentActivity());
     if (obstacle !== undefined) {
       this.#postponedBy = obstacle;
       return { packages: [], fault: obstacle.why };
@@ -94,7 +94,7 @@ export class LinuxInstaller implements Installer {
       this.#refreshAt = now() + (fault === undefined ? refreshEveryMs : retryMs);
       this.#listed = undefined;
     }
-    const stopped = this.#stopped;
+    const stopped = this.#blocked;
     const stamp = `${await system.changedAt()} ${stopped.toSorted()}`;
     const listed =
       this.#listed?.stamp === stamp && !isDecisive
@@ -121,7 +121,7 @@ export class LinuxInstaller implements Installer {
     const { system, job, versions, env, restartsServices } = this.#options;
     this.#listed = undefined;
     try {
-      const stopped = this.#stopped;
+      const stopped = this.#blocked;
       const { words, env: own } = await system.installation(packages, stopped);
       // The restart is part of the job, because it may kill the agent.
       const afterSuccess = (await restartsServices?.()) ? restartServices : undefined;
@@ -144,10 +144,10 @@ export class LinuxInstaller implements Installer {
     this.#postponedBy = undefined;
     if (await this.isRunning())
       return { cause: 'installing', why: 'an installation from an earlier slot is still running' };
-    return (await packageObstacle(this.#options.root)) ?? (await this.#unquiet()) ?? postponedBy;
+    return (await packageObstacle(this.#options.root)) ?? (await this.#recentActivity()) ?? postponedBy;
   }
 
-  async #unquiet(): Promise<Obstacle | undefined> {
+  async #recentActivity(): Promise<Obstacle | undefined> {
     const { system, root } = this.#options;
     const changedAt = await system.changedAt();
     // A clock that jumps backward must not make the wait endless.

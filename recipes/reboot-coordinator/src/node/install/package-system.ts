@@ -1,8 +1,8 @@
 import type { InstallResult, PendingUpdates } from '../../agent/host.ts';
-import type { Job, JobEnd } from './detached-job.ts';
+import type { Job, JobResult } from './detached-job.ts';
 
 /** The state of the packages after an installation, each as `name=version`. */
-export interface Outcome {
+export interface InstallOutcome {
   /** The requested packages of which the host still has an older version; undefined if unknown. */
   readonly missing: readonly string[] | undefined;
   readonly stopped: readonly string[];
@@ -21,7 +21,7 @@ export interface PackageSystem {
    * @throws Error
    */
   installation(packages: readonly string[], stopped: readonly string[]): Promise<Job>;
-  resultOf(end: JobEnd, outcome: Outcome, signal: AbortSignal): Promise<InstallResult>;
+  resultOf(end: JobResult, outcome: InstallOutcome, signal: AbortSignal): Promise<InstallResult>;
 }
 
 /** A download may take long. */
@@ -33,6 +33,6 @@ export function packageName(one: string): string {
   return one.replace(/=.*/s, '');
 }
 
-export function endText({ code, lastWords }: JobEnd): string {
+export function endText({ code, lastWords }: JobResult): string {
   return `${code === undefined ? 'it was killed' : `exit code ${code}`}: ${lastWords}`;
 }

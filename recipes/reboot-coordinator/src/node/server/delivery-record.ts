@@ -3,12 +3,12 @@ import { createHash } from 'node:crypto';
 import type { CallOptions, Client } from '@lockstep/client';
 import { ifValid } from '../../policy/fault.ts';
 import type { FleetKeys } from '../../policy/records/keys.ts';
-import type { Undelivered } from '../../policy/records/records.ts';
+import type { DeliveryFailure } from '../../policy/records/records.ts';
 import { readUndelivered } from '../../policy/records/stored-records.ts';
 import { recordText } from '../../store/fleet-feed.ts';
-import { unlessDenied } from '../../store/webhooks.ts';
+import { ignoreDenied } from '../../store/webhooks.ts';
 import { oneLine } from '../host/sentence.ts';
-import type { Fault } from './webhook-post.ts';
+import type { PostFailure } from './webhook-post.ts';
 
 /** A URL may contain a secret, so only its hash is used in keys. */
 export function hashOf({ href }: URL): string {
@@ -26,23 +26,23 @@ export class DeliveryRecord {
     this.#to = url.origin;
   }
 
-  async read(call: CallOptions = {}): Promise<Undelivered | undefined> {
-    const kv = await this.#client.get(this.#key, call).catch(unlessDenied);
+  async read(call: CallOptions = {}): Promise<DeliveryFailure | undefined> {
+    const kv = await this.#client.get(this.#key, call).catch(ignoreDenied);
     return kv ? ifValid(() => readUndelivered(recordText(kv))) : undefined;
   }
 
   /** @param from the name of this process. */
-  async failed(fault: Fault, from: string, call: CallOptions = {}): Promise<void> {
+  async failed(fault: PostFailure, from: string, call: CallOptions = {}): Promise<void> {
     const was = await this.read(call);
     const { since = this.#client.clock.wall() } = was ?? {};
     const why = oneLine(fault.why, 200);
-    const record: Undelivered = { to: this.#to, from, since, why, isDropped: fault.isPermanent };
+    const record: DeliveryFailure = { to: this.#to, from, since, why, isDropped: fault.isPermanent };
     const text = JSON.stringify(record);
     if (text !== JSON.stringify(was))
-      await this.#client.put(this.#key, text, call).catch(unlessDenied);
+      await this.#client.put(this.#key, text, call).catch(ignoreDenied);
   }
 
   async arrived(call: CallOptions = {}): Promise<void> {
-    await this.#client.delete(this.#key, call).catch(unlessDenied);
+    await this.#client.delete(this.#key, call).catch(ignoreDenied);
   }
 }

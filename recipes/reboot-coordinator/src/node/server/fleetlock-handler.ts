@@ -6,10 +6,10 @@ import type { FleetLock, FleetLockAnswer } from '../../fleetlock/fleet-lock.ts';
 import type { GroupPolicy } from '../../policy/records/settings.ts';
 import {
   bodyBytesMax,
-  type FleetLockVerb,
+  type FleetLockEndpoint,
   paramsIn,
   readBody,
-  verbIn,
+  endpointIn,
 } from './fleetlock-request.ts';
 
 export interface FleetLockHandlerOptions {
@@ -33,7 +33,7 @@ export interface FleetLockHandlerOptions {
 
 export interface FleetLockAnswered {
   /** `other` for an unknown path. */
-  readonly call: FleetLockVerb | 'other';
+  readonly call: FleetLockEndpoint | 'other';
   readonly status: number;
   /** `ok` for status 200. */
   readonly kind: string;
@@ -59,7 +59,7 @@ export function fleetLockHandler(
   const { requestsMax = 5_000, onAnswer, onTrouble, basePath = '' } = options;
   let inProgress = 0;
   return (request, response) => {
-    const verb = verbIn(request.url ?? '', basePath);
+    const verb = endpointIn(request.url ?? '', basePath);
     const gone = new AbortController();
     response.once('close', () => gone.abort());
     const end = (answer: FleetLockAnswer): void => {
@@ -99,7 +99,7 @@ export function fleetLockHandler(
 
 interface CallContext {
   readonly request: IncomingMessage;
-  readonly verb: FleetLockVerb | undefined;
+  readonly verb: FleetLockEndpoint | undefined;
   readonly gone: AbortSignal;
   readonly options: FleetLockHandlerOptions;
 }

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import { isObject } from '../../policy/records/fields.ts';
 
-export type Read<Value> = { readonly value: Value } | { readonly refusal: FleetLockRefusal };
+export type ParseResult<Value> = { readonly value: Value } | { readonly refusal: FleetLockRefusal };
 
 export interface FleetLockRefusal {
   readonly status: number;
@@ -10,7 +10,7 @@ export interface FleetLockRefusal {
   readonly value: string;
 }
 
-export type FleetLockVerb = 'pre-reboot' | 'steady-state';
+export type FleetLockEndpoint = 'pre-reboot' | 'steady-state';
 
 export interface FleetLockParams {
   readonly id: string;
@@ -19,7 +19,7 @@ export interface FleetLockParams {
 
 export const bodyBytesMax = 64 * 1024;
 
-function refused(status: number, kind: string, value: string): { refusal: FleetLockRefusal } {
+function refuse(status: number, kind: string, value: string): { refusal: FleetLockRefusal } {
   return { refusal: { status, kind, value } };
 }
 
@@ -27,7 +27,7 @@ function refused(status: number, kind: string, value: string): { refusal: FleetL
  * Parses the path of a request. Repeated slashes are treated as one, because clients append `/v1/...` to a URL that may
  * end with a slash.
  */
-export function verbIn(url: string, basePath: string): FleetLockVerb | undefined {
+export function endpointIn(url: string, basePath: string): FleetLockEndpoint | undefined {
   // Proxies may send an absolute URL.
   const path = (url.replace(/^https?:\/\/[^/?]*/i, '').split('?')[0] ?? '').replace(/\/{2,}/g, '/');
   const base = `/${basePath}/`.replace(/\/{2,}/g, '/');
@@ -38,8 +38,8 @@ export function verbIn(url: string, basePath: string): FleetLockVerb | undefined
 }
 
 /** Reads a body of at most 64 KiB. Never rejects. */
-export function readBody(request: IncomingMessage, withinMs: number): Promise<Read<Buffer>> {
-  const tooLarge = refused(
+export function readBody(request: IncomingMessage, withinMs: number): Promise<ParseResult<Buffer>> {
+  const tooLarge = refuse(
     413,
     'body_too_large',
     `the body is larger than ${bodyBytesMax} bytes; send only {"client_params":{"id":...,"group":...}}`,
@@ -49,7 +49,7 @@ export function readBody(request: IncomingMessage, withinMs: number): Promise<Re
   return new Promise((resolve) => {
     const chunks: Buffer[] = [];
     let bytes = 0;
-    const end = (read: Read<Buffer>): void => {
+    const end = (read: ParseResult<Buffer>): void => {
       clearTimeout(timer);
       request.off('data', take).off('end', whole).off('close', cut);
       resolve(read);
@@ -61,49 +61,49 @@ export function readBody(request: IncomingMessage, withinMs: number): Promise<Re
     };
     const whole = (): void => end({ value: Buffer.concat(chunks) });
     const cut = (): void =>
-      end(refused(400, 'body_cut', 'the connection closed before the end of the body'));
+      end(refuse(400, 'body_cut', 'the connection closed before the end of the body'));
     const late = (): void =>
-      end(refused(408, 'body_timeout', `the body did not arrive within ${withinMs / 1000} s`));
+      end(refuse(408, 'body_timeout', `the body did not arrive within ${withinMs / 1000} s`));
     const timer = setTimeout(late, withinMs);
     request.on('data', take).once('end', whole).once('close', cut);
   });
 }
 
-export function paramsIn(body: Buffer): Read<FleetLockParams> {
+export function paramsIn(body: Buffer): ParseResult<FleetLockParams> {
   let document: unknown;
   try {
     document = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(body));
   } catch {
-    return refused(400, 'malformed_json', `the body is not valid JSON; send ${shape}`);
+    return refuse(400, 'malformed_json', `the body is not valid JSON; send ${expectedBody}`);
   }
   if (!isObject(document)) {
-    return refused(400, 'not_an_object', `the body is not a JSON object; send ${shape}`);
+    return refuse(400, 'not_an_object', `the body is not a JSON object; send ${expectedBody}`);
   }
   const { client_params: params } = document;
   if (!isObject(params)) {
-    return refused(
+    return refuse(
       400,
       'missing_client_params',
-      `the "client_params" object is missing; send ${shape}`,
+      `the "client_params" object is missing; send ${expectedBody}`,
     );
   }
   const { id, group } = params;
   if (typeof id !== 'string' || id === '') {
-    return refused(400, 'bad_id', `client_params.id must be a non-empty string, not ${shown(id)}`);
+    return refuse(400, 'bad_id', `client_params.id must be a non-empty string, not ${showValue(id)}`);
   }
   if (typeof group !== 'string' || !/^[a-zA-Z0-9.-]+$/.test(group)) {
-    return refused(
+    return refuse(
       400,
       'bad_group',
-      `client_params.group must consist of letters, digits, "." and "-", not ${shown(group)}`,
+      `client_params.group must consist of letters, digits, "." and "-", not ${showValue(group)}`,
     );
   }
   return { value: { id, group } };
 }
 
-const shape = '{"client_params":{"id":"<host ID>","group":"<group>"}}';
+const expectedBody = '{"client_params":{"id":"<host ID>","group":"<group>"}}';
 
-function shown(value: unknown): string {
+function showValue(value: unknown): string {
   const text = JSON.stringify(value) ?? 'nothing';
   return text.length > 80 ? `${text.slice(0, 80)}...` : text;
 }

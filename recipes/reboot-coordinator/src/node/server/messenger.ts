@@ -1,6 +1,6 @@
 import { type Client, DeniedError, LockstepError, pause } from '@lockstep/client';
 import { Election } from '@lockstep/election';
-import { fullStore } from '../../coordinator/coordinate.ts';
+import { storeFullWarning } from '../../coordinator/coordinate.ts';
 import { FleetKeys } from '../../policy/records/keys.ts';
 import { readWebhooks, type StoredWebhooks } from '../../store/webhooks.ts';
 import type { NotificationCounts } from './metrics.ts';
@@ -19,7 +19,7 @@ export interface MessengerOptions {
   readonly post?: Post | undefined;
 }
 
-const lookEveryMs = 15_000;
+const pollMs = 15_000;
 /** Longer than the reboot of a host that runs the only member. */
 const outageMs = 5 * 60_000;
 /**
@@ -27,10 +27,10 @@ const outageMs = 5 * 60_000;
  * report immediately, because one may have died with the store. Each of the others waits this much
  * longer than the previous one.
  */
-const turnMs = 30 * 60_000;
+const staggerMs = 30 * 60_000;
 
 /** What this process knew when the store last worked. */
-interface Contact {
+interface LastContact {
   readonly at: number;
   /**
    * How many `staggerMs` intervals this process waits, based on its position among the coordinator
@@ -54,12 +54,12 @@ export class Messenger {
   readonly #keys: FleetKeys;
   readonly #options: MessengerOptions & { readonly fleet: string; readonly identity: string };
   #webhooks = new Map<string, Webhook>();
-  #contact: Contact | undefined;
+  #contact: LastContact | undefined;
   /**
    * The outage that each webhook has been notified of, identified by the last contact before it.
    */
-  readonly #reported = new WeakMap<Webhook, Contact>();
-  #lastTrouble = '';
+  readonly #reported = new WeakMap<Webhook, LastContact>();
+  #lastError = '';
 
   constructor(client: Client, options: MessengerOptions = {}) {
     const { fleet = 'reboot', identity = '' } = options;
@@ -80,11 +80,11 @@ export class Messenger {
     const senders = new Map<Webhook, Sender>();
     try {
       while (!signal.aborted) {
-        const fault = await this.#look(signal);
+        const fault = await this.#poll(signal);
         if (signal.aborted) return;
         await this.#updateSenders(senders);
         if (fault !== undefined) await this.#reportOutage(fault, signal);
-        await pause(this.#client.clock, lookEveryMs, signal);
+        await pause(this.#client.clock, pollMs, signal);
       }
     } catch (error) {
       if (!signal.aborted && !isClosed(error)) throw error;
@@ -94,12 +94,12 @@ export class Messenger {
   }
 
   /** Reads the webhooks. @returns why the store is unavailable, if it is. */
-  async #look(signal: AbortSignal): Promise<string | undefined> {
+  async #poll(signal: AbortSignal): Promise<string | undefined> {
     const client = this.#client;
     try {
-      this.#remember(await readWebhooks(client, this.#keys, { signal }));
+      this.#setWebhooks(await readWebhooks(client, this.#keys, { signal }));
       if (this.#webhooks.size === 0) return undefined;
-      const full = await fullStore(client, { signal });
+      const full = await storeFullWarning(client, { signal });
       if (full !== undefined) return full;
       const candidates = await new Election(client, this.#keys.coordinator).candidates({ signal });
       const place = candidates.findIndex(({ identity }) => identity === this.#options.identity);
@@ -113,17 +113,17 @@ export class Messenger {
       if (!(error instanceof LockstepError) || isClosed(error)) throw error;
       // The coordinator already reports an unreachable store.
       if (error instanceof DeniedError)
-        this.#trouble(
+        this.#reportError(
           `cannot send notifications because the user is not allowed to read ${this.#keys.webhooks}`,
         );
-      else if (error.code === 'invalid_params') this.#trouble(error.message);
+      else if (error.code === 'invalid_params') this.#reportError(error.message);
       return error.message;
     }
   }
 
-  #remember({ urls, revision: since }: StoredWebhooks): void {
+  #setWebhooks({ urls, revision: since }: StoredWebhooks): void {
     const { fleet, post } = this.#options;
-    const onTrouble = (message: string): void => this.#trouble(message);
+    const onTrouble = (message: string): void => this.#reportError(message);
     const settings = { ...webhookDefaults, fleet, kinds: notifiedKinds, since, post, onTrouble };
     const webhookOf = (url: string): Webhook =>
       this.#webhooks.get(url) ?? new Webhook(this.#client, this.#keys, url, settings);
@@ -142,7 +142,7 @@ export class Messenger {
 
   #start(webhook: Webhook): Sender {
     const over = new AbortController();
-    const onTrouble = (message: string): void => this.#trouble(`notifications: ${message}`);
+    const onTrouble = (message: string): void => this.#reportError(`notifications: ${message}`);
     const running = webhook
       .run({ identity: this.#options.identity, signal: over.signal, onTrouble })
       .catch((error: unknown) => {
@@ -161,7 +161,7 @@ export class Messenger {
     const contact = this.#contact;
     if (contact === undefined) return;
     const { clock } = this.#client;
-    if (clock.now() < contact.at + outageMs + contact.turn * turnMs) return;
+    if (clock.now() < contact.at + outageMs + contact.turn * staggerMs) return;
     const { fleet, identity } = this.#options;
     const minutes = Math.round((clock.now() - contact.at) / 60_000);
     const reason = `the store has been unavailable to ${identity || 'a coordinator'} for ${minutes} min: ${fault}`;
@@ -175,9 +175,9 @@ export class Messenger {
     );
   }
 
-  #trouble(message: string): void {
-    if (message !== this.#lastTrouble) this.#options.onTrouble?.(message);
-    this.#lastTrouble = message;
+  #reportError(message: string): void {
+    if (message !== this.#lastError) this.#options.onTrouble?.(message);
+    this.#lastError = message;
   }
 }
 

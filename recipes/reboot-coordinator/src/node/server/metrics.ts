@@ -1,6 +1,6 @@
 import type { Fleet } from '../../policy/fleet.ts';
 import { type Incident, incidentsIn } from '../../policy/incidents.ts';
-import { type Findings, findingsIn, fleetProblems } from '../../policy/problems.ts';
+import { type GroupDiagnosis, diagnoseGroups, fleetProblems } from '../../policy/problems.ts';
 import { doubtKinds, firstOf, type HostProblem } from '../../policy/problems-of-host.ts';
 import { stateOf } from '../../policy/records/phases.ts';
 import { hostStates } from '../../policy/records/records.ts';
@@ -64,10 +64,10 @@ export function fleetMetrics(readings: FleetReadings): string {
   if (fleet !== undefined) {
     for (const group of fleet.groups.values()) fleet.wake(group, now);
     const what = { now, memberFault, lacksCoordinator };
-    const found = findingsIn(fleet, what);
+    const found = diagnoseGroups(fleet, what);
     found.sort((a, b) => (a.group.name < b.group.name ? -1 : 1));
     addFleetMetrics(page, fleet, found, now);
-    addSilenceMetrics(page, found);
+    addUnpatchedMetrics(page, found);
     addIncidents(page, incidentsIn(fleet, fleetProblems(fleet, what), found));
   }
   if (answers !== undefined) {
@@ -93,14 +93,14 @@ export function fleetMetrics(readings: FleetReadings): string {
 }
 
 /** Counts the hosts of each group that have such a problem. */
-function hostsWith(found: readonly Findings[], isChosen: (one: HostProblem) => boolean): Sample[] {
+function hostsWith(found: readonly GroupDiagnosis[], isChosen: (one: HostProblem) => boolean): Sample[] {
   return found.map(({ group, ofHosts }) => [
     `group="${escaped(group.name)}"`,
     ofHosts.filter(isChosen).length,
   ]);
 }
 
-function addFleetMetrics(page: Page, fleet: Fleet, found: readonly Findings[], now: number): void {
+function addFleetMetrics(page: Page, fleet: Fleet, found: readonly GroupDiagnosis[], now: number): void {
   const groups = found.map(({ group }) => group);
   const ofEach = (value: (group: (typeof groups)[number]) => number): Sample[] =>
     groups.map((group) => [`group="${escaped(group.name)}"`, value(group)]);
@@ -181,7 +181,7 @@ function addFleetMetrics(page: Page, fleet: Fleet, found: readonly Findings[], n
 }
 
 /** Adds the metrics of hosts that stay unpatched although nothing has failed. */
-function addSilenceMetrics(page: Page, found: readonly Findings[]): void {
+function addUnpatchedMetrics(page: Page, found: readonly GroupDiagnosis[]): void {
   page.gauge(
     'hosts_cannot_tell',
     'Hosts that cannot tell whether they need a reboot, or that run an outdated kernel without requesting one.',

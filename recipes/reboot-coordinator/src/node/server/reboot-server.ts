@@ -12,8 +12,8 @@ import {
   parseAddress,
 } from '@lockstep/client/internal';
 import { coordinate } from '../../coordinator/coordinate.ts';
-import { isRefusal } from '../../coordinator/elected.ts';
-import { Vacancy } from '../../coordinator/vacancy.ts';
+import { isAuthError } from '../../coordinator/elected.ts';
+import { CoordinatorMonitor } from '../../coordinator/vacancy.ts';
 import { FleetLock } from '../../fleetlock/fleet-lock.ts';
 import { FleetView } from '../../store/fleet-view.ts';
 import { conditionCheck } from '../host/conditions.ts';
@@ -71,7 +71,7 @@ export class RebootServer {
   readonly #server: Server;
   readonly #view: FleetView;
   readonly #client: Client;
-  readonly #vacancy: Vacancy;
+  readonly #monitor: CoordinatorMonitor;
   readonly #notifier: Notifier | undefined;
   readonly #messenger: Messenger;
   readonly #counts = new FleetLockCounts();
@@ -102,13 +102,13 @@ export class RebootServer {
   private constructor(client: Client, server: Server, options: RebootServerOptions) {
     const { fleet, holdMs, identity, coordinates = true, notify = [] } = options;
     const onTrouble = (message: string, error?: unknown): void => {
-      if (isRefusal(error)) this.#refusedAt = client.clock.now();
+      if (isAuthError(error)) this.#refusedAt = client.clock.now();
       options.onTrouble?.(message);
     };
     this.#client = client;
     this.#server = server;
     this.#view = new FleetView(client, { fleet, onTrouble });
-    this.#vacancy = new Vacancy(client, this.#view);
+    this.#monitor = new CoordinatorMonitor(client, this.#view);
     const fleetLock = new FleetLock(client, {
       fleet,
       holdMs,
@@ -133,7 +133,7 @@ export class RebootServer {
     });
     server.on('clientError', refuseSocket);
     const { signal } = this.#over;
-    const all = [this.#view.run(signal), this.#vacancy.run(signal), fleetLock.keepTime(signal)];
+    const all = [this.#view.run(signal), this.#monitor.run(signal), fleetLock.keepTime(signal)];
     if (coordinates) {
       const options = { fleet, identity, onTrouble, signal, priority: serverPriority };
       const checkConditions = conditionCheck(client, process.env);
@@ -165,7 +165,7 @@ export class RebootServer {
     try {
       this.#server.setSecureContext({ cert, key, ca: clientCa });
     } catch (error) {
-      throw unusable(error);
+      throw invalidTlsError(error);
     }
   }
 
@@ -175,7 +175,7 @@ export class RebootServer {
     );
     return fleetMetrics({
       fleet: this.#view.fleet,
-      ...this.#vacancy.circumstances,
+      ...this.#monitor.circumstances,
       contactAgeMs: this.#view.contactAgeMs,
       answers: this.#counts,
       notifications: counts.length === 0 ? undefined : totalCounts(counts),
@@ -233,14 +233,14 @@ function serverOf(tls: RebootServerTls | undefined): Server {
     try {
       server = createSecureServer({ ...options, cert, key, ...asks });
     } catch (error) {
-      throw unusable(error);
+      throw invalidTlsError(error);
     }
   }
   server.maxConnections = 10_000;
   return server;
 }
 
-function unusable(error: unknown): Error {
+function invalidTlsError(error: unknown): Error {
   const why = messageOf(error);
   return invalid(`the certificate, key or client CA is invalid: ${why}`);
 }

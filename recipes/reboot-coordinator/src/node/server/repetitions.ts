@@ -2,7 +2,7 @@ import type { HistoryEntry, HistoryKind } from '../../policy/records/records.ts'
 
 const repeatAfterMs = 24 * 3_600_000;
 const entriesMax = 20_000;
-const endings: readonly HistoryKind[] = [
+const resolvingKinds: readonly HistoryKind[] = [
   'done',
   'released',
   'resumed',
@@ -15,11 +15,11 @@ const endings: readonly HistoryKind[] = [
  * Detects history rows that repeat one from the last 24 hours, such as those of a host whose drain
  * always fails.
  */
-export class Repetitions {
+export class Deduplicator {
   readonly #sent = new Map<string, HistoryEntry>();
 
   isRepeated(entry: HistoryEntry): boolean {
-    const last = this.#sent.get(nameOf(entry));
+    const last = this.#sent.get(keyOf(entry));
     return last !== undefined && entry.at - last.at < repeatAfterMs;
   }
 
@@ -29,9 +29,9 @@ export class Repetitions {
    */
   add(entry: HistoryEntry): void {
     const { kind, host, group } = entry;
-    if (!endings.includes(kind)) {
+    if (!resolvingKinds.includes(kind)) {
       if (this.#sent.size >= entriesMax) this.#sent.clear();
-      this.#sent.set(nameOf(entry), entry);
+      this.#sent.set(keyOf(entry), entry);
       return;
     }
     for (const [name, sent] of this.#sent) {
@@ -42,7 +42,7 @@ export class Repetitions {
   }
 }
 
-function nameOf({ kind, host, group, version, reason }: HistoryEntry): string {
+function keyOf({ kind, host, group, version, reason }: HistoryEntry): string {
   // Drain errors often contain a timestamp or a process ID.
   const cause = kind === 'given back' ? reason?.replace(/\b\d+\b/g, '') : reason;
   return JSON.stringify([kind, host, group, version, cause]);

@@ -5,13 +5,13 @@ import { FleetKeys } from '../../policy/records/keys.ts';
 import { readWebhooks, webhookUrl } from '../../store/webhooks.ts';
 import { DeliveryRecord } from './delivery-record.ts';
 import { notificationOf } from './notification.ts';
-import { type Fault, httpPost } from './webhook-post.ts';
+import { type PostFailure, httpPost } from './webhook-post.ts';
 
 const answerMsMax = 15_000;
 
 /** Sends a test message to a webhook. @returns why it was not accepted. @throws InvalidError */
 export async function sendTrialMessage(url: string): Promise<string | undefined> {
-  return (await postTrial(url))?.why;
+  return (await postTestMessage(url))?.why;
 }
 
 /**
@@ -28,16 +28,16 @@ export async function tryWebhooks(
   const keys = new FleetKeys();
   // The user may not have permission to read them.
   const stored = await readWebhooks(client, keys, {}).catch(() => undefined);
-  const trials = await Promise.all(
+  const results = await Promise.all(
     urls.map(webhookUrl).map(async (url) => {
       const record = new DeliveryRecord(client, keys, url);
       const works = stored?.urls.includes(url.href) && (await record.read()) === undefined;
-      return { url, record, fault: works ? undefined : await postTrial(url.href) };
+      return { url, record, fault: works ? undefined : await postTestMessage(url.href) };
     }),
   );
   await set();
   const texts: string[] = [];
-  for (const { url, record, fault } of trials) {
+  for (const { url, record, fault } of results) {
     if (fault === undefined) continue;
     await record.failed(fault, hostname());
     texts.push(`the webhook at ${url.origin} did not accept a test message (${fault.why})`);
@@ -45,7 +45,7 @@ export async function tryWebhooks(
   return texts;
 }
 
-async function postTrial(url: string): Promise<Fault | undefined> {
+async function postTestMessage(url: string): Promise<PostFailure | undefined> {
   const entry = { kind: 'fleet set', at: Date.now(), by: hostname() } as const;
   const message = {
     ...notificationOf('reboot', `reboot.trial/${entry.at}`, entry),

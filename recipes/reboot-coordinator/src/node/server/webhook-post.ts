@@ -8,7 +8,7 @@ export type Post = (
   url: URL,
   message: Notification,
   signal: AbortSignal,
-) => Promise<Fault | undefined>;
+) => Promise<PostFailure | undefined>;
 
 /** Discord's unversioned API reports `Retry-After` in milliseconds rather than seconds. */
 const retryAfterMsMax = 60_000;
@@ -32,7 +32,7 @@ export const httpPost: Post = async (url, message, signal) => {
   }
 };
 
-export interface Fault {
+export interface PostFailure {
   readonly why: string;
   readonly isPermanent: boolean;
   readonly retryAfterMs?: number | undefined;

@@ -10,8 +10,8 @@ import { webhookUrl } from '../../store/webhooks.ts';
 import { DeliveryRecord, hashOf } from './delivery-record.ts';
 import type { NotificationCounts } from './metrics.ts';
 import { type Notification, notificationOf } from './notification.ts';
-import { Repetitions } from './repetitions.ts';
-import { type Fault, httpPost, type Post } from './webhook-post.ts';
+import { Deduplicator } from './repetitions.ts';
+import { type PostFailure, httpPost, type Post } from './webhook-post.ts';
 
 export interface WebhookSettings {
   readonly fleet: string;
@@ -35,12 +35,12 @@ export interface WebhookSettings {
 /** More than the maximum number of rows in a transaction, so that each page completes a revision. */
 const pageRows = 200;
 /** The delay after an event, to read further events in the same request. */
-const gatherMs = 100;
+const batchDelayMs = 100;
 const retryMs = 1_000;
 /** Failures shorter than this aren't recorded, because the message will probably still arrive. */
 const lateMs = 30_000;
 /** A process that cannot reach the receiver for this time lets another one try. */
-const giveWayMs = 2 * 60_000;
+const resignAfterMs = 2 * 60_000;
 
 export const webhookDefaults = {
   timeoutMs: 10_000,
@@ -62,9 +62,9 @@ export class Webhook {
   readonly #hash: string;
   readonly #record: DeliveryRecord;
   #identity = '';
-  readonly #repetitions = new Repetitions();
+  readonly #deduplicator = new Deduplicator();
   readonly #startedAt: number;
-  #giveWay = (): void => {};
+  #resign = (): void => {};
   #sent = 0;
   #failed = 0;
   #refused = 0;
@@ -93,15 +93,15 @@ export class Webhook {
    */
   async run(options: ElectedOptions): Promise<void> {
     this.#identity = options.identity ?? '';
-    for (let hasGivenWay = true; hasGivenWay && !options.signal.aborted; ) {
+    for (let hasResigned = true; hasResigned && !options.signal.aborted; ) {
       const over = new AbortController();
-      this.#giveWay = () => over.abort();
+      this.#resign = () => over.abort();
       await new LinkedController(options.signal, over.signal).during((signal) =>
         whileElected(this.#client, this.election, { ...options, signal }, (term) =>
           this.#lead(term),
         ),
       );
-      hasGivenWay = over.signal.aborted;
+      hasResigned = over.signal.aborted;
     }
   }
 
@@ -140,7 +140,7 @@ export class Webhook {
         await update;
         update = updates.next();
         update.catch(() => {});
-        await pause(clock, gatherMs, signal);
+        await pause(clock, batchDelayMs, signal);
         signal.throwIfAborted();
       }
     } finally {
@@ -229,13 +229,13 @@ export class Webhook {
 
   async #send(kv: KeyValue, signal: AbortSignal): Promise<void> {
     const entry = entryIn(kv);
-    if (entry === undefined || this.#repetitions.isRepeated(entry)) return;
+    if (entry === undefined || this.#deduplicator.isRepeated(entry)) return;
     if (!this.#settings.kinds.includes(entry.kind)) {
-      this.#repetitions.add(entry);
+      this.#deduplicator.add(entry);
       return;
     }
     const message = notificationOf(this.#settings.fleet, kv.key, entry);
-    if (await this.#deliver(message, signal)) this.#repetitions.add(entry);
+    if (await this.#deliver(message, signal)) this.#deduplicator.add(entry);
   }
 
   /** Sends a message that is not in the history. Needs no store. @returns false if it is worth another attempt. */
@@ -274,13 +274,13 @@ export class Webhook {
       if (attempt === 0) onTrouble(`${where} failed and will be retried: ${fault.why}`);
       const longest = backoffMs(attempt, firstMs, backoffMaxMs);
       await pause(clock, Math.max(longest * clock.random(), fault.retryAfterMs ?? 0), signal);
-      if (clock.now() >= startedAt + giveWayMs) this.#giveWay();
+      if (clock.now() >= startedAt + resignAfterMs) this.#resign();
       signal.throwIfAborted();
     }
   }
 
   /** Returns undefined if the receiver has accepted the message. */
-  async #post(message: Notification, signal: AbortSignal): Promise<Fault | undefined> {
+  async #post(message: Notification, signal: AbortSignal): Promise<PostFailure | undefined> {
     const { timeoutMs, post = httpPost } = this.#settings;
     const ending = new AbortController();
     const end = (): void =>

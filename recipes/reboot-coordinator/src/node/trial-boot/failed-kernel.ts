@@ -6,13 +6,13 @@ import { textOf } from '../host/host-files.ts';
 import { compareKernels } from '../host/kernel-versions.ts';
 import { runningKernel } from '../host/kernels.ts';
 import { writeSmallFile } from '../host/small-file.ts';
-import { environmentPath, readEnvironment, type Variables } from './grub-environment.ts';
+import { environmentPath, readEnvironment, type GrubVariables } from './grub-environment.ts';
 
 /** GRUB reads this file before the trial boot settings, which override it. */
 const pinPath = '/etc/default/grub.d/zz-before-lockstep.cfg';
 
 /** Returns the kernel whose trial boot ended with the host running a different one. */
-export function endedTrial(variables: Variables, running: string): string | undefined {
+export function failedTrialKernel(variables: GrubVariables, running: string): string | undefined {
   const { lockstep_trial: trial, next_entry: next } = variables;
   return !trial || next || trial === running ? undefined : trial;
 }
@@ -22,9 +22,9 @@ export function endedTrial(variables: Variables, running: string): string | unde
  */
 export async function badFirstKernel(root: string): Promise<string | undefined> {
   const path = join(root, environmentPath);
-  const variables = await readEnvironment(path).catch((): Variables => ({}));
+  const variables = await readEnvironment(path).catch((): GrubVariables => ({}));
   const running = await runningKernel(root);
-  const bad = endedTrial(variables, running) ?? variables.lockstep_bad;
+  const bad = failedTrialKernel(variables, running) ?? variables.lockstep_bad;
   if (!bad || compareKernels(bad, variables.lockstep_newest ?? running) <= 0) return undefined;
   return kernelOfEntry(await readConfig(root), '0') === bad ? bad : undefined;
 }
@@ -43,17 +43,17 @@ export async function avoidKernel(root: string, bad: string | undefined): Promis
   const boot = join(root, 'boot');
   // Installing a newer kernel reruns this script, so the pin is lifted even without an agent.
   const script = `# Written by Lockstep when trial boots ended. It has no effect once a newer kernel is installed.
-if [ "$(ls ${quoted(boot)}/vmlinuz-* | sort -V | tail -n 1)" = ${quoted(`${boot}/vmlinuz-${bad}`)} ] &&
-  [ -e ${quoted(`${boot}/vmlinuz-${good}`)} ]; then
-  GRUB_DEFAULT=${quoted(entry)}
+if [ "$(ls ${quote(boot)}/vmlinuz-* | sort -V | tail -n 1)" = ${quote(`${boot}/vmlinuz-${bad}`)} ] &&
+  [ -e ${quote(`${boot}/vmlinuz-${good}`)} ]; then
+  GRUB_DEFAULT=${quote(entry)}
 fi
 `;
   await writeSmallFile(path, script, 0o644);
 }
 
 /** Returns whether `avoidKernel` has chosen this entry of the menu, and not an operator. */
-export async function isOwnChoice(root: string, entry: string): Promise<boolean> {
-  return (await textOf(root, pinPath)).includes(`GRUB_DEFAULT=${quoted(entry)}`);
+export async function isPinnedByUs(root: string, entry: string): Promise<boolean> {
+  return (await textOf(root, pinPath)).includes(`GRUB_DEFAULT=${quote(entry)}`);
 }
 
 /** Describes which kernel GRUB will boot now that trial boots are disabled. */
@@ -66,6 +66,6 @@ export async function trialsEndedText(root: string): Promise<string> {
     : `${fact}. GRUB will boot ${next} until a newer kernel is installed, or until you remove ${pinPath} and run update-grub`;
 }
 
-function quoted(text: string): string {
+function quote(text: string): string {
   return `'${text.replaceAll("'", `'\\''`)}'`;
 }

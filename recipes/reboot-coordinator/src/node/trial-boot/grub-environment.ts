@@ -1,21 +1,21 @@
 /** GRUB's environment block: a file of fixed size, whose blocks GRUB itself overwrites during a boot. */
 import { open, readFile } from 'node:fs/promises';
 
-export type Variables = Readonly<Record<string, string | undefined>>;
+export type GrubVariables = Readonly<Record<string, string | undefined>>;
 
 export const environmentPath = '/boot/grub/grubenv';
 
 const header = '# GRUB Environment Block\n';
 
 /** @throws Error if the file is missing or isn't a GRUB environment block. */
-export async function readEnvironment(path: string): Promise<Variables> {
+export async function readEnvironment(path: string): Promise<GrubVariables> {
   const text = await readFile(path, 'latin1');
   if (!text.startsWith(header))
     throw new Error(`${path} is corrupt; run "grub-editenv ${path} create"`);
   return variablesIn(text);
 }
 
-export function variablesIn(text: string): Variables {
+export function variablesIn(text: string): GrubVariables {
   return Object.fromEntries(
     Array.from(text.matchAll(/^(\w+)=(.*)$/gm), ([, name, value]) => [name, value]),
   );
@@ -27,7 +27,7 @@ export function variablesIn(text: string): Variables {
  * power failure.
  * @throws Error if the block is full or cannot be written.
  */
-export async function changeEnvironment(path: string, change: Variables): Promise<void> {
+export async function changeEnvironment(path: string, change: GrubVariables): Promise<void> {
   const was = await readEnvironment(path);
   if (Object.entries(change).every(([name, value]) => (was[name] || undefined) === value)) return;
   const file = await open(path, 'r+');

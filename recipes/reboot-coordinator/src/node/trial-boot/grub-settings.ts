@@ -11,7 +11,7 @@ import { runningKernel } from '../host/kernels.ts';
 import { failureOf, runProgram } from '../host/shell-command.ts';
 import { writeSmallFile } from '../host/small-file.ts';
 import type { SystemContext } from '../host/systemd.ts';
-import { avoidKernel, badFirstKernel, isOwnChoice } from './failed-kernel.ts';
+import { avoidKernel, badFirstKernel, isPinnedByUs } from './failed-kernel.ts';
 import { changeEnvironment, environmentPath, readEnvironment } from './grub-environment.ts';
 
 const configPath = '/boot/grub/grub.cfg';
@@ -48,7 +48,7 @@ export async function whyNoTrials(context: SystemContext): Promise<string | unde
     if (obstacle !== '')
       return `GRUB cannot write ${environmentPath} on ${obstacle}, so it would keep booting a bad kernel`;
     const chosen = defaultIn(await textOf(root, configPath, configBytesMax));
-    if (!isOwn && chosen !== '0' && !(await isOwnChoice(root, chosen)))
+    if (!isOwn && chosen !== '0' && !(await isPinnedByUs(root, chosen)))
       return `GRUB_DEFAULT selects a specific kernel (${chosen}), which trial boots would override; set it to 0 and run update-grub`;
     return undefined;
   } catch (error) {

@@ -13,12 +13,12 @@ import { entryOf, kernelIn, kernelOfEntry, readConfig } from '../host/grub.ts';
 import { namesIn } from '../host/host-files.ts';
 import { compareKernels } from '../host/kernel-versions.ts';
 import { readKernels, runningKernel } from '../host/kernels.ts';
-import { endedTrial } from './failed-kernel.ts';
+import { failedTrialKernel } from './failed-kernel.ts';
 import {
   changeEnvironment,
   environmentPath,
   readEnvironment,
-  type Variables,
+  type GrubVariables,
 } from './grub-environment.ts';
 
 const noTrial = { next_entry: undefined, lockstep_trial: undefined };
@@ -26,7 +26,7 @@ const noTrial = { next_entry: undefined, lockstep_trial: undefined };
 export class GrubTrials implements TrialBoot {
   readonly #root: string;
   readonly #path: string;
-  #stopped: readonly string[] = [];
+  #blocked: readonly string[] = [];
 
   constructor(root: string) {
     this.#root = root;
@@ -35,7 +35,7 @@ export class GrubTrials implements TrialBoot {
 
   /** Excludes these kernels from trial boots. */
   holdBack(versions: readonly string[]): void {
-    this.#stopped = versions;
+    this.#blocked = versions;
   }
 
   async isOnTrial(): Promise<boolean> {
@@ -43,7 +43,7 @@ export class GrubTrials implements TrialBoot {
   }
 
   async failedKernel(): Promise<string | undefined> {
-    return endedTrial(await this.#variables(), await runningKernel(this.#root));
+    return failedTrialKernel(await this.#variables(), await runningKernel(this.#root));
   }
 
   /** Returns the installed kernel that is awaiting its trial boot. */
@@ -64,7 +64,7 @@ export class GrubTrials implements TrialBoot {
   }
 
   isStopped(kernel: string | undefined): boolean {
-    return kernel !== undefined && this.#stopped.includes(kernel);
+    return kernel !== undefined && this.#blocked.includes(kernel);
   }
 
   /** A kernel that an operator has rolled back from doesn't count as new. */
@@ -156,11 +156,11 @@ export class GrubTrials implements TrialBoot {
     return (await namesIn(this.#root, '/boot')).some((name) => kernelIn(name) === kernel);
   }
 
-  #variables(): Promise<Variables> {
+  #variables(): Promise<GrubVariables> {
     return readEnvironment(this.#path).catch(() => ({}));
   }
 
-  async #change(make: () => Promise<Variables>): Promise<HookResult> {
+  async #change(make: () => Promise<GrubVariables>): Promise<HookResult> {
     try {
       const failed = await this.failedKernel();
       await changeEnvironment(this.#path, {

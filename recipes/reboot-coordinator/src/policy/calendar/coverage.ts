@@ -44,16 +44,16 @@ export class Recurrence {
 }
 
 /** A cached search result. Valid until `stretch` ends. */
-interface Answer {
+interface CachedSearch {
   readonly at: number;
   readonly limit: number;
   readonly stretch: Span | undefined;
 }
 
 /** A set of windows. Windows that overlap or adjoin are merged into one stretch. */
-export class Coverage {
+export class WindowSet {
   readonly recurrences: readonly Recurrence[];
-  #last: Answer | undefined;
+  #last: CachedSearch | undefined;
 
   constructor(recurrences: readonly Recurrence[]) {
     this.recurrences = recurrences;
@@ -69,7 +69,7 @@ export class Coverage {
     return stretch !== undefined && stretch.from < limit ? stretch : undefined;
   }
 
-  #cached(at: number, limit: number): Answer | undefined {
+  #cached(at: number, limit: number): CachedSearch | undefined {
     const last = this.#last;
     if (last === undefined || at < last.at) return undefined;
     const { stretch } = last;
@@ -78,7 +78,7 @@ export class Coverage {
     return isWhole && at < stretch.to ? last : undefined;
   }
 
-  #search(at: number, limit: number): Answer {
+  #search(at: number, limit: number): CachedSearch {
     const spans = this.#spansAfter(at, limit);
     const from = Math.min(...spans.map((span) => span.from));
     const first = spans.find((span) => span.from === from);

@@ -1,5 +1,5 @@
 import type { Calendar } from '../records/settings.ts';
-import { Coverage, Recurrence, type Span } from './coverage.ts';
+import { WindowSet, Recurrence, type Span } from './coverage.ts';
 import { readWindow } from './window.ts';
 import { dayMs, Zone } from './zone-time.ts';
 
@@ -25,14 +25,14 @@ const aheadMs = 3_653 * dayMs;
 const timeMsMax = Date.UTC(9_000, 0);
 
 /** A cached search result. Valid from `from` until `opening` ends. */
-interface Finding {
+interface CachedOpening {
   readonly from: number;
   readonly limit: number;
   readonly opening: Span | undefined;
 }
 
 /** A cached explanation of why the schedule is closed. Valid within `span`. */
-interface Closure {
+interface ClosedReason {
   readonly span: Span;
   readonly because: 'window' | 'blackout';
   readonly text: string;
@@ -44,16 +44,16 @@ interface Closure {
  */
 export class Schedule {
   /** All entries must be open. A composed schedule has one entry for each schedule that has windows. */
-  readonly #windows: readonly Coverage[];
-  readonly #blackouts: Coverage;
-  #finding: Finding | undefined;
-  #closure: Closure | undefined;
+  readonly #windows: readonly WindowSet[];
+  readonly #blackouts: WindowSet;
+  #cachedOpening: CachedOpening | undefined;
+  #closure: ClosedReason | undefined;
 
   /** @throws {PolicyError} when a window, a blackout or the time zone is invalid. */
   static of({ windows = [], blackouts = [], timeZone = 'UTC' }: Calendar): Schedule {
     Zone.named(timeZone);
-    const coverage = (texts: readonly string[], noun: string): Coverage =>
-      new Coverage(texts.map((text) => new Recurrence(readWindow(text, noun), timeZone)));
+    const coverage = (texts: readonly string[], noun: string): WindowSet =>
+      new WindowSet(texts.map((text) => new Recurrence(readWindow(text, noun), timeZone)));
     const within = windows.length === 0 ? [] : [coverage(windows, 'window')];
     return new Schedule(within, coverage(blackouts, 'blackout'));
   }
@@ -61,11 +61,11 @@ export class Schedule {
   static composed(schedules: readonly Schedule[]): Schedule {
     return new Schedule(
       schedules.flatMap((schedule) => schedule.#windows),
-      new Coverage(schedules.flatMap((schedule) => schedule.#blackouts.recurrences)),
+      new WindowSet(schedules.flatMap((schedule) => schedule.#blackouts.recurrences)),
     );
   }
 
-  private constructor(windows: readonly Coverage[], blackouts: Coverage) {
+  private constructor(windows: readonly WindowSet[], blackouts: WindowSet) {
     this.#windows = windows;
     this.#blackouts = blackouts;
   }
@@ -94,12 +94,12 @@ export class Schedule {
 
   #openingAfter(now: number): Span | undefined {
     const limit = limitFrom(now);
-    const known = this.#finding;
+    const known = this.#cachedOpening;
     if (known !== undefined && known.limit === limit && known.from <= now) {
       if (known.opening === undefined || now < known.opening.to) return known.opening;
     }
     const opening = this.#search(now, limit);
-    this.#finding = { from: now, limit, opening };
+    this.#cachedOpening = { from: now, limit, opening };
     return opening;
   }
 
@@ -126,7 +126,7 @@ export class Schedule {
     return undefined;
   }
 
-  #closureAt(now: number): Closure {
+  #closureAt(now: number): ClosedReason {
     const known = this.#closure;
     if (known !== undefined && known.span.from <= now && now < known.span.to) return known;
     const closure = this.#explain(now, limitFrom(now));
@@ -134,7 +134,7 @@ export class Schedule {
     return closure;
   }
 
-  #explain(now: number, limit: number): Closure {
+  #explain(now: number, limit: number): ClosedReason {
     let to = limit;
     /**
      * Returns whether the span includes `now`, and shortens the validity of the result to the next boundary of the

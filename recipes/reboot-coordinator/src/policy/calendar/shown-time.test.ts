@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { shownTimeZone } from './shown-time.ts';
+import { displayTimeZone } from './shown-time.ts';
 
 test('the times of a group are shown in the zone in which its windows are read', () => {
   const fleet = { timeZone: 'America/New_York' };
@@ -10,7 +10,7 @@ test('the times of a group are shown in the zone in which its windows are read',
     { windows: ['daily 02:00-04:00 Asia/Tokyo'] },
   ];
   assert.deepEqual(
-    groups.map((group) => shownTimeZone([group, fleet])),
+    groups.map((group) => displayTimeZone([group, fleet])),
     ['America/New_York', 'UTC', 'Asia/Tokyo'],
   );
 });

@@ -14,7 +14,7 @@ export function localTimeText(at: number, timeZone: string): string {
 }
 
 /** Returns the time zone for messages about these calendars: that of the first one with a zone or a window. Default UTC. */
-export function shownTimeZone(calendars: readonly Calendar[]): string {
+export function displayTimeZone(calendars: readonly Calendar[]): string {
   for (const { timeZone, windows = [], blackouts = [] } of calendars) {
     const texts = timeZone === undefined ? [...windows, ...blackouts] : [];
     const named = timeZone ?? texts.map((text) => parseWindow(text).timeZone).find(Boolean);

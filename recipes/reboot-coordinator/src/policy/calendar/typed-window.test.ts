@@ -41,7 +41,7 @@ test('a span over several days is open without interruption', () => {
 });
 
 test("ambiguous and invalid windows are rejected with a remedy", () => {
-  for (const [typed = '', cure = ''] of [
+  for (const [typed = '', remedy = ''] of [
     ['Mon 2-4am', '02:00-16:00'],
     ['Mon 2:00-4pm', '02:00-16:00'],
     ['Mon 10pm-6', '02:00-16:00'],
@@ -56,7 +56,7 @@ test("ambiguous and invalid windows are rejected with a remedy", () => {
   ]) {
     assert.throws(
       () => stored(typed),
-      (error: Error) => error.message.includes(cure),
+      (error: Error) => error.message.includes(remedy),
       typed,
     );
   }

@@ -20,7 +20,7 @@ const zones = new Map<string, Zone>();
  * Suggested daylight saving time zones for abbreviations that aren't IANA names, or that name a
  * zone without it.
  */
-const summerTimeZones: ReadonlyMap<string, string> = new Map([
+const dstZones: ReadonlyMap<string, string> = new Map([
   ['EST', 'America/New_York'],
   ['EDT', 'America/New_York'],
   ['CDT', 'America/Chicago'],
@@ -40,7 +40,7 @@ const summerTimeZones: ReadonlyMap<string, string> = new Map([
  * saving time.
  */
 export function summerTimeWarning(name: string): string | undefined {
-  const better = summerTimeZones.get(name.toUpperCase());
+  const better = dstZones.get(name.toUpperCase());
   if (better === undefined) return undefined;
   return `time zone ${name} does not observe daylight saving time; use ${better} to follow local time`;
 }
@@ -63,7 +63,7 @@ export class Zone {
   }
 
   private constructor(name: string) {
-    const known = summerTimeZones.get(name.toUpperCase());
+    const known = dstZones.get(name.toUpperCase());
     const unknown = `${JSON.stringify(name)} is not a valid time zone; use ${known ?? 'an IANA name, such as Europe/Berlin or UTC'}`;
     // Some JavaScript engines accept offsets such as +02:00, others do not.
     if (!/^[A-Za-z]/.test(name)) throw new PolicyError(unknown);
@@ -103,9 +103,9 @@ export class Zone {
     const before = this.#offsetAt(time - offsetMsMax);
     const after = this.#offsetAt(time + offsetMsMax);
     if (before === after) return [time - before, time - before];
-    const showsIt = (offset: number): boolean => this.#offsetAt(time - offset) === offset;
-    if (showsIt(before)) return [time - before, time - (showsIt(after) ? after : before)];
-    if (showsIt(after)) return [time - after, time - after];
+    const matches = (offset: number): boolean => this.#offsetAt(time - offset) === offset;
+    if (matches(before)) return [time - before, time - (matches(after) ? after : before)];
+    if (matches(after)) return [time - after, time - after];
     const change = this.#changeBetween(time - after, time - before);
     return [change, change];
   }

@@ -38,18 +38,18 @@ export class FleetKeys {
   }
 
   notified(webhook: string): string {
-    return this.allNotified + escaped(webhook);
+    return this.allNotified + encodePart(webhook);
   }
   /** The number of history rows that were trimmed before the webhook sent them. */
   untold(webhook: string): string {
-    return `${this.#name}.untold/${escaped(webhook)}`;
+    return `${this.#name}.untold/${encodePart(webhook)}`;
   }
   get allUndelivered(): string {
     return `${this.root}undelivered/`;
   }
   /** Exists while the messages to a webhook do not arrive. Versions before 1.3 ignore this key. */
   undelivered(webhook: string): string {
-    return this.allUndelivered + escaped(webhook);
+    return this.allUndelivered + encodePart(webhook);
   }
   get fleet(): string {
     return `${this.root}fleet`;
@@ -72,20 +72,20 @@ export class FleetKeys {
     return `${this.root}groups/`;
   }
   group(name: string): string {
-    return this.groups + escaped(name);
+    return this.groups + encodePart(name);
   }
   get hosts(): string {
     return `${this.root}hosts/`;
   }
   host(id: string): string {
-    return this.hosts + escaped(id);
+    return this.hosts + encodePart(id);
   }
   alive(id: string): string {
-    return `${this.root}alive/${escaped(id)}`;
+    return `${this.root}alive/${encodePart(id)}`;
   }
   /** An operator's request to reboot the host next in its group. */
   now(id: string): string {
-    return `${this.root}now/${escaped(id)}`;
+    return `${this.root}now/${encodePart(id)}`;
   }
   get pauses(): string {
     return `${this.root}pauses/`;
@@ -94,49 +94,49 @@ export class FleetKeys {
     return `${this.pauses}fleet`;
   }
   groupPause(name: string): string {
-    return `${this.pauses}groups/${escaped(name)}`;
+    return `${this.pauses}groups/${encodePart(name)}`;
   }
   hostPause(id: string): string {
-    return `${this.pauses}hosts/${escaped(id)}`;
+    return `${this.pauses}hosts/${encodePart(id)}`;
   }
   /** The prefix for paused and blocked versions. Version 0.1.0 coordinators ignore these keys. */
   get versionPauses(): string {
     return `${this.pauses}versions/`;
   }
   versionPause(version: string): string {
-    return this.versionPauses + escaped(version);
+    return this.versionPauses + encodePart(version);
   }
   get fleetPace(): string {
     return `${this.root}paces/fleet`;
   }
   pace(group: string): string {
-    return `${this.root}paces/groups/${escaped(group)}`;
+    return `${this.root}paces/groups/${encodePart(group)}`;
   }
   passes(group: string): string {
-    return `${this.root}paces/passes/${escaped(group)}`;
+    return `${this.root}paces/passes/${encodePart(group)}`;
   }
   /** Exists while a condition of the fleet is not met. Coordinators of version 0.1.0 ignore this key. */
   get fleetConditions(): string {
     return `${this.root}conditions/fleet`;
   }
   conditions(group: string): string {
-    return `${this.root}conditions/groups/${escaped(group)}`;
+    return `${this.root}conditions/groups/${encodePart(group)}`;
   }
   get breakers(): string {
     return `${this.root}breakers/`;
   }
   /** Exists while the group's breaker is open. */
   breaker(group: string): string {
-    return this.breakers + escaped(group);
+    return this.breakers + encodePart(group);
   }
   get allFailures(): string {
     return `${this.root}failures/`;
   }
   failures(group: string): string {
-    return `${this.allFailures}${escaped(group)}/`;
+    return `${this.allFailures}${encodePart(group)}/`;
   }
   failure(group: string, grant: string): string {
-    return this.failures(group) + escaped(grant);
+    return this.failures(group) + encodePart(grant);
   }
 
   /** Returns the keys that must not exist when a host begins to reboot into `version`. */
@@ -154,14 +154,14 @@ export class FleetKeys {
    */
   read(key: string): FleetKey | undefined {
     if (!key.startsWith(this.root)) return undefined;
-    const parts = key.slice(this.root.length).split('/').map(unescaped);
+    const parts = key.slice(this.root.length).split('/').map(decodePart);
     if (parts.includes(undefined)) return undefined;
     const [first, second, third, ...rest] = parts;
     if (first === undefined || rest.length > 0) return undefined;
     if (second === undefined) {
       return first === 'fleet' || first === 'guard' ? { kind: first } : undefined;
     }
-    if (third === undefined) return readTwo(first, second);
+    if (third === undefined) return readTwoPartKey(first, second);
     if (first === 'failures') return { kind: 'failure', group: second, grant: third };
     if (first === 'pauses' && second === 'groups') return { kind: 'groupPause', group: third };
     if (first === 'pauses' && second === 'hosts') return { kind: 'hostPause', host: third };
@@ -174,7 +174,7 @@ export class FleetKeys {
   }
 }
 
-function readTwo(first: string, second: string): FleetKey | undefined {
+function readTwoPartKey(first: string, second: string): FleetKey | undefined {
   switch (first) {
     case 'groups':
       return { kind: 'group', group: second };
@@ -198,16 +198,16 @@ function readTwo(first: string, second: string): FleetKey | undefined {
   }
 }
 
-function escaped(part: string): string {
+function encodePart(part: string): string {
   // `encodeURIComponent` throws for half of a surrogate pair.
   return encodeURIComponent(part.replace(/\p{Surrogate}/gu, '\ufffd'));
 }
 
 /** Returns undefined unless this is exactly how {@link encodePart} encodes the name. */
-function unescaped(part: string): string | undefined {
+function decodePart(part: string): string | undefined {
   try {
     const name = decodeURIComponent(part);
-    return escaped(name) === part ? name : undefined;
+    return encodePart(name) === part ? name : undefined;
   } catch {
     return undefined;
   }

@@ -20,7 +20,7 @@ export type Slot = Omit<Grant, 'wait' | 'drained' | 'verdict' | 'isInstalling' |
 export type Drain = NonNullable<Grant['drained']>;
 
 /** The phases of a host without a slot. */
-type Resting =
+type SlotlessPhase =
   | { readonly kind: 'idle' | 'done'; readonly lastFailure: Failure | undefined }
   | { readonly kind: 'waiting'; readonly request: Request }
   /** The reboot has failed, but the host is in service, for example after a rollback. */
@@ -51,20 +51,20 @@ export type SlotStep =
   /** The reboot has failed, and the host is not in service. */
   | { readonly kind: 'broken'; readonly failure: Failure };
 
-export type Holding = SlotStep & {
+export type SlotPhase = SlotStep & {
   readonly since: number;
   readonly request: Request;
   readonly slot: Slot;
 };
 
 /** `since` is the time at which the host entered the phase's {@link stateOf state}. */
-export type Phase = (Resting & { readonly since: number }) | Holding;
+export type Phase = (SlotlessPhase & { readonly since: number }) | SlotPhase;
 
 /**
  * Whether the checks have passed the soak period in an agent session. In any other session, the
  * host counts as `unproven`.
  */
-export type Proof =
+export type SoakState =
   | { readonly kind: 'unproven' }
   /** The checks have passed for the soak period. */
   | { readonly kind: 'green'; readonly session: string }
@@ -72,18 +72,18 @@ export type Proof =
   | { readonly kind: 'asked'; readonly session: string };
 
 /** Why a host isn't serving. Only the cause `check` can be blamed on an update. */
-export interface Red {
+export interface HealthFailure {
   readonly cause: 'check' | NonNullable<HostRecord['unfitCause']>;
   readonly why: string;
 }
 
 export type Health =
-  | Proof
-  | (Red & {
+  | SoakState
+  | (HealthFailure & {
       readonly kind: 'red';
       /** Unknown for agents before 1.1, and for checks that ran during a slot. */
       readonly since: number | undefined;
-      readonly proof: Proof;
+      readonly proof: SoakState;
     });
 
 export type PhaseField = 'state' | 'since' | 'request' | 'grant' | 'overdueIn' | 'failure';
@@ -94,19 +94,19 @@ export interface RegisteredHost extends Omit<HostRecord, PhaseField | HealthFiel
   readonly health: Health;
 }
 
-export type Holder = RegisteredHost & { readonly phase: Holding };
+export type SlotHolder = RegisteredHost & { readonly phase: SlotPhase };
 
 /** Returns the phase of a drain: the first of a slot, or the one after its installation. */
-export function drainOf({ installed }: Slot, wait?: Grant['wait']): SlotStep {
+export function drainPhaseOf({ installed }: Slot, wait?: Grant['wait']): SlotStep {
   return { kind: installed === undefined ? 'draining' : 'installed', wait };
 }
 
-export function isHolding(phase: Phase): phase is Holding {
+export function holdsSlot(phase: Phase): phase is SlotPhase {
   return 'slot' in phase;
 }
 
 export function slotOf(phase: Phase | undefined): Slot | undefined {
-  return phase !== undefined && isHolding(phase) ? phase.slot : undefined;
+  return phase !== undefined && holdsSlot(phase) ? phase.slot : undefined;
 }
 
 export function requestOf(phase: Phase | undefined): Request | undefined {
@@ -142,10 +142,10 @@ export function isPastReboot(phase: Phase): boolean {
   return step === 'verifying' || step === 'broken' || step === 'fallingBack';
 }
 
-export function proofOf(health: Health): Proof {
+export function soakStateOf(health: Health): SoakState {
   return health.kind === 'red' ? health.proof : health;
 }
 
-export function redOf(health: Health): Red | undefined {
+export function healthFailureOf(health: Health): HealthFailure | undefined {
   return health.kind === 'red' ? health : undefined;
 }

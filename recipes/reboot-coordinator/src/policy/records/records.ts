@@ -176,7 +176,7 @@ export type ObstacleCause =
  * `unanswered`: the sources are still running. `outdated`: no source requests a reboot, even though
  * a newer version is installed.
  */
-export type DoubtCause = ObstacleCause | 'unanswered' | 'outdated';
+export type PatchIssueCause = ObstacleCause | 'unanswered' | 'outdated';
 
 /** A machine whose agent was rejected because it may be a clone of the host. */
 export interface RefusedMachine {
@@ -284,7 +284,7 @@ export interface HostRecord {
     | {
         readonly since: number;
         readonly why: string;
-        readonly cause?: DoubtCause | undefined;
+        readonly cause?: PatchIssueCause | undefined;
         /** The blocked or paused updates that are the only reason for `outdated`. Added in 1.4. */
         readonly skipped?: readonly string[] | undefined;
       }
@@ -425,7 +425,7 @@ export interface Stop {
  * `pauses/versions/<version>`: a pause, a block, or both. Coordinators before 1.2 don't understand
  * recorded blocks, so a block is written as an indefinite pause.
  */
-export interface VersionHold extends Order {
+export interface VersionPauseRecord extends Order {
   readonly stop?: (Stop & { readonly pause?: Order | undefined }) | undefined;
 }
 
@@ -433,7 +433,7 @@ export interface VersionHold extends Order {
  * An update that has passed a canary period: a `version`, some `packages`, or, with neither, an
  * unnamed update that was requested by `updatedAt`.
  */
-export interface Pass {
+export interface CanaryPass {
   readonly version?: string | undefined;
   readonly packages?: readonly string[] | undefined;
   /** When the host returned to service with the update. */
@@ -443,7 +443,7 @@ export interface Pass {
 
 /** `paces/passes/<group>`. The agents' role from 1.3 can write under `paces/`, and older versions ignore this key. */
 export interface PassesRecord {
-  readonly passes: readonly Pass[];
+  readonly passes: readonly CanaryPass[];
 }
 
 /** `paces/fleet` and `paces/groups/<group>`: the times of the last grant and the last release, for `gapMs`. */
@@ -460,7 +460,7 @@ export interface UnmetCondition {
 }
 
 /** `undelivered/<hash of the URL>`: exists from a failed delivery until the next successful one. */
-export interface Undelivered {
+export interface DeliveryFailure {
   /** The origin of the URL. The rest is a secret. */
   readonly to: string;
   /** The name of the process that made the last attempt. */
@@ -518,12 +518,12 @@ export interface HistoryEntry {
 }
 
 /** Records require a reason, but user code may not supply one. */
-export function givenReason(reason: string | undefined): string {
+export function reasonOrDefault(reason: string | undefined): string {
   return reason === undefined || reason === '' ? 'no reason given' : String(reason);
 }
 
 /** Returns a version, quoted for a shell. */
-export function versionWord(version: string): string {
+export function quoteVersion(version: string): string {
   return /^[\w.+:~@/=-]+$/.test(version) ? version : `'${version.replaceAll("'", "'\\''")}'`;
 }
 

@@ -376,7 +376,7 @@ export function isList({ kind }: SettingRow): boolean {
   return kind === 'windows' || kind === 'checks' || kind === 'conditions' || kind === 'pages';
 }
 
-export function shownPage(url: string): string {
+export function maskPassword(url: string): string {
   return url.replace(/^(\w+:\/\/[^:/]*):[^/]*@/, '$1:***@');
 }
 
@@ -385,5 +385,5 @@ export function shownPolicy<Policy extends object>(
   policy: Policy & Pick<GroupPolicy, 'balancers'>,
 ): Policy {
   const { balancers } = policy;
-  return balancers === undefined ? policy : { ...policy, balancers: balancers.map(shownPage) };
+  return balancers === undefined ? policy : { ...policy, balancers: balancers.map(maskPassword) };
 }

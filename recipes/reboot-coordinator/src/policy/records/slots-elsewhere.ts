@@ -56,7 +56,7 @@ export function readSlotsElsewhere(
   text: string,
   { group, names = new Map() }: SlotsElsewhereOptions = {},
 ): readonly GroupElsewhere[] {
-  const value = parsed(text, 'the file');
+  const value = parseJson(text, 'the file');
   const isOne = isObject(value) && 'holders' in value;
   if (isOne) {
     if (group === undefined) {
@@ -75,7 +75,7 @@ export function readSlotsElsewhere(
   const groups = found.flatMap(({ key, value }) => {
     const match = layouts[from].key.exec(key);
     if (match === null) return [];
-    const source = unescaped(match[1] ?? '');
+    const source = queryUnescape(match[1] ?? '');
     return [checkedGroup(from, { source, value, where: key }, names)];
   });
   if (groups.length === 0) {
@@ -88,7 +88,7 @@ export function readSlotsElsewhere(
   return groups;
 }
 
-interface Found {
+interface RawSemaphore {
   readonly source: string;
   readonly value: unknown;
   readonly where: string;
@@ -96,22 +96,22 @@ interface Found {
 
 function checkedGroup(
   from: OtherCoordinator,
-  { source, value, where }: Found,
+  { source, value, where }: RawSemaphore,
   names: ReadonlyMap<string, string>,
 ): GroupElsewhere {
   const group = names.get(source) ?? source;
   if (!groupPattern.test(group)) {
-    const what = source === '' ? 'the unnamed group' : `group ${quoted(source)}`;
+    const what = source === '' ? 'the unnamed group' : `group ${quote(source)}`;
     throw new PolicyError(
       `${what} needs a name of 1 to 64 letters, digits, ".", "_" and "-"; rename it with --group-map ${source}=NAME`,
     );
   }
-  const semaphore = typeof value === 'string' ? parsed(value, where) : value;
+  const semaphore = typeof value === 'string' ? parseJson(value, where) : value;
   if (!isObject(semaphore)) throw new PolicyError(`${where} is not a JSON object`);
   const field = layouts[from].max;
   const max = semaphore[field];
   if (!Number.isSafeInteger(max)) {
-    throw new PolicyError(`${where}: ${quoted(field)} must be a whole number, not ${quoted(max)}`);
+    throw new PolicyError(`${where}: ${quote(field)} must be a whole number, not ${quote(max)}`);
   }
   return { source, group, max: Number(max), holders: holdersIn(semaphore.holders, where) };
 }
@@ -119,17 +119,17 @@ function checkedGroup(
 function holdersIn(value: unknown, where: string): readonly string[] {
   if (value === null || value === undefined) return [];
   if (!Array.isArray(value)) {
-    throw new PolicyError(`${where}: holders must be a list, not ${quoted(value)}`);
+    throw new PolicyError(`${where}: holders must be a list, not ${quote(value)}`);
   }
   const ids = value.map((id: unknown) => {
     if (typeof id === 'string' && id.trim() !== '' && id.length <= holderCharactersMax) return id;
     throw new PolicyError(
-      `${where}: each holder must be an ID of 1 to ${holderCharactersMax} characters, not ${quoted(id)}`,
+      `${where}: each holder must be an ID of 1 to ${holderCharactersMax} characters, not ${quote(id)}`,
     );
   });
   const twice = ids.find((id, at) => ids.indexOf(id) !== at);
   if (twice === undefined) return ids;
-  throw new PolicyError(`${where} lists holder ${quoted(twice)} twice`);
+  throw new PolicyError(`${where} lists holder ${quote(twice)} twice`);
 }
 
 /** @throws PolicyError when two groups get the same name, or a host holds two slots: a host has only one record. */
@@ -140,7 +140,7 @@ function requireOneSlotEach(groups: readonly GroupElsewhere[]): void {
     const other = named.get(group);
     if (other !== undefined) {
       throw new PolicyError(
-        `both ${quoted(other)} and ${quoted(source)} map to group ${group}; rename one with --group-map`,
+        `both ${quote(other)} and ${quote(source)} map to group ${group}; rename one with --group-map`,
       );
     }
     named.set(group, source);
@@ -148,7 +148,7 @@ function requireOneSlotEach(groups: readonly GroupElsewhere[]): void {
       const before = seen.get(id);
       if (before !== undefined) {
         throw new PolicyError(
-          `${quoted(id)} holds slots in both ${before} and ${group}; release one of them first`,
+          `${quote(id)} holds slots in both ${before} and ${group}; release one of them first`,
         );
       }
       seen.set(id, group);
@@ -172,12 +172,12 @@ function keysOf(value: unknown): KeyAndValue[] {
 }
 
 function keysOfNode(node: unknown): KeyAndValue[] {
-  if (!isObject(node)) throw new PolicyError(`the dump has an invalid node: ${quoted(node)}`);
+  if (!isObject(node)) throw new PolicyError(`the dump has an invalid node: ${quote(node)}`);
   const { key, value, nodes } = node;
   if (Array.isArray(nodes)) return nodes.flatMap(keysOfNode);
   if (isObject(node.node) || Array.isArray(node.kvs)) return keysOf(node);
   if (typeof key !== 'string') {
-    throw new PolicyError(`the dump has a node without a key: ${quoted(node)}`);
+    throw new PolicyError(`the dump has a node without a key: ${quote(node)}`);
   }
   // An empty directory has no value.
   return value === undefined ? [] : [{ key, value }];
@@ -189,7 +189,7 @@ function keyOfBase64(kv: unknown): KeyAndValue {
     if (typeof value === 'string') return { key: textOf(key), value: textOf(value) };
   }
   throw new PolicyError(
-    `the dump has an entry without a base64-encoded key and value: ${quoted(kv)}`,
+    `the dump has an entry without a base64-encoded key and value: ${quote(kv)}`,
   );
 }
 
@@ -199,13 +199,13 @@ function textOf(base64: string): string {
     return new TextDecoder('utf-8', { fatal: true }).decode(bytes);
   } catch {
     throw new PolicyError(
-      `the dump has a key or value that is not base64-encoded UTF-8: ${quoted(base64)}`,
+      `the dump has a key or value that is not base64-encoded UTF-8: ${quote(base64)}`,
     );
   }
 }
 
 /** Reverses Go's `url.QueryEscape`. */
-function unescaped(part: string): string {
+function queryUnescape(part: string): string {
   try {
     return decodeURIComponent(part.replaceAll('+', ' '));
   } catch {
@@ -213,7 +213,7 @@ function unescaped(part: string): string {
   }
 }
 
-function parsed(text: string, where: string): unknown {
+function parseJson(text: string, where: string): unknown {
   try {
     return JSON.parse(text);
   } catch (error) {
@@ -221,7 +221,7 @@ function parsed(text: string, where: string): unknown {
   }
 }
 
-function quoted(value: unknown): string {
+function quote(value: unknown): string {
   const text = JSON.stringify(value) ?? 'nothing';
   return text.length > 80 ? `${text.slice(0, 79)}…` : text;
 }

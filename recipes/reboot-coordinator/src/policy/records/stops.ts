@@ -6,14 +6,14 @@
  */
 import { ifValid } from '../fault.ts';
 import { kernelsAmong } from './packages.ts';
-import type { FailureRecord, Order, Stop, VersionHold } from './records.ts';
+import type { FailureRecord, Order, Stop, VersionPauseRecord } from './records.ts';
 import { readStop } from './stored-records.ts';
 
 const evidenceMax = 10;
 const namedMax = 3;
 
 /** Returns whether these failures reach the `breakAfter` threshold, where 0 means never. */
-export function areTooMany(failures: Iterable<FailureRecord>, breakAfter: number): boolean {
+export function reachThreshold(failures: Iterable<FailureRecord>, breakAfter: number): boolean {
   if (breakAfter === 0) return false;
   const counted = new Set<string | FailureRecord>();
   for (const failure of failures) {
@@ -22,7 +22,7 @@ export function areTooMany(failures: Iterable<FailureRecord>, breakAfter: number
   return false;
 }
 
-export function stopFor(all: Iterable<FailureRecord>, at: number): Stop {
+export function summarizeFailures(all: Iterable<FailureRecord>, at: number): Stop {
   const failures = [...all].sort((a, b) => a.at - b.at);
   const named = failures.slice(0, namedMax).map(({ host, reason }) => `${host}: ${reason}`);
   const count = failures.length === 1 ? '1 failure' : `${failures.length} failures`;
@@ -30,12 +30,12 @@ export function stopFor(all: Iterable<FailureRecord>, at: number): Stop {
   return { at, reason: `${count} (${named.join('; ')})`, failures: evidence };
 }
 
-export function packagesOf(stop: Stop | undefined): string[] {
+export function blockedPackagesOf(stop: Stop | undefined): string[] {
   return stop?.failures?.flatMap(({ packages = [] }) => packages) ?? [];
 }
 
 /** Returns the packages of a failure that its host can clear by running them. Merely having a kernel installed proves nothing. */
-export function releasableOf({ packages = [], isFallback }: FailureRecord): string[] {
+export function retestablePackages({ packages = [], isFallback }: FailureRecord): string[] {
   const kernels = kernelsAmong(packages);
   return isFallback === true ? [] : packages.filter((one) => !kernels?.includes(one));
 }
@@ -52,7 +52,7 @@ export function isOnlyForNewKernel({ failures = [] }: Stop): boolean {
  * Adds any later failures that extend what a block covers. Returns the same object if there are
  * none.
  */
-export function widened(stop: Stop, later: Iterable<FailureRecord>): Stop {
+export function widenBlock(stop: Stop, later: Iterable<FailureRecord>): Stop {
   let result = stop;
   for (const failure of later) {
     const { failures } = result;
@@ -60,7 +60,7 @@ export function widened(stop: Stop, later: Iterable<FailureRecord>): Stop {
     // had packages unblocked.
     if (failures?.every(({ host, at }) => host !== failure.host || at !== failure.at) !== true)
       continue;
-    const held = new Set(packagesOf(result));
+    const held = new Set(blockedPackagesOf(result));
     const isWider =
       (isOnlyForNewKernel(result) && failure.isNewKernel !== true) ||
       failure.packages?.some((one) => !held.has(one));
@@ -75,19 +75,19 @@ export function breakerIn(text: string): Stop {
 }
 
 /** What keeps hosts from rebooting into a version. */
-export interface Holds {
+export interface PauseAndBlock {
   readonly pause: Order | undefined;
   readonly stop: Stop | undefined;
 }
 
-export function decodeHolds({ stop: stored, ...order }: VersionHold): Holds {
+export function decodeVersionPause({ stop: stored, ...order }: VersionPauseRecord): PauseAndBlock {
   if (stored === undefined) return { pause: order, stop: undefined };
   const { pause, ...stop } = stored;
   return { pause, stop };
 }
 
 /** Drops a temporary pause, which adds nothing to a block because the same command lifts both. */
-export function encodeStop(stop: Stop, given: Order | undefined): VersionHold {
+export function encodeBlock(stop: Stop, given: Order | undefined): VersionPauseRecord {
   const pause = given?.until === undefined ? given : undefined;
   return { by: 'coordinator', reason: stop.reason, at: stop.at, stop: { ...stop, pause } };
 }

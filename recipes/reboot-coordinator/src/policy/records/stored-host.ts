@@ -5,17 +5,17 @@
  * state and would then grant no slots in the whole fleet.
  */
 import {
-  drainOf,
+  drainPhaseOf,
   failureOf,
   type Health,
   type HealthField,
-  type Holding,
-  isHolding,
+  type SlotPhase,
+  holdsSlot,
   type OverdueStep,
   type Phase,
   type PhaseField,
-  type Proof,
-  proofOf,
+  type SoakState,
+  soakStateOf,
   type RegisteredHost,
   type Request,
   requestOf,
@@ -25,7 +25,7 @@ import {
 import {
   type Failure,
   type Grant,
-  givenReason,
+  reasonOrDefault,
   type HostRecord,
   type Order,
   orderText,
@@ -68,7 +68,7 @@ function decodeStep(record: StoredPhase, grant: Grant): SlotStep {
     case 'draining':
       if (isInstalling === true) return { kind: 'installing' };
       if (drain === undefined)
-        return verdict ? { kind: 'calledOff', verdict } : drainOf(grant, wait);
+        return verdict ? { kind: 'calledOff', verdict } : drainPhaseOf(grant, wait);
       return verdict ? { kind: 'judged', drain, verdict } : { kind: 'drained', drain };
     case 'overdue':
       return { kind: state, step: decodeOverdue(record, grant), failure: decodeFailure(record) };
@@ -88,7 +88,7 @@ function decodeOverdue({ overdueIn }: StoredPhase, { installed }: Grant): Overdu
 }
 
 function decodeFailure({ failure, since }: StoredPhase): Failure {
-  return failure ?? { at: since, reason: givenReason(undefined) };
+  return failure ?? { at: since, reason: reasonOrDefault(undefined) };
 }
 
 function encodePhase(phase: Phase): StoredPhase {
@@ -97,13 +97,13 @@ function encodePhase(phase: Phase): StoredPhase {
     state: stateOf(phase),
     since: phase.since,
     request: request && encodeRequest(request),
-    grant: isHolding(phase) ? encodeGrant(phase) : undefined,
+    grant: holdsSlot(phase) ? encodeGrant(phase) : undefined,
     overdueIn: phase.kind === 'overdue' ? stateOf({ kind: phase.step }) : undefined,
     failure: failureOf(phase),
   };
 }
 
-function encodeGrant(phase: Holding): Grant {
+function encodeGrant(phase: SlotPhase): Grant {
   switch (phase.kind) {
     case 'draining':
     case 'installed':
@@ -124,10 +124,10 @@ function encodeGrant(phase: Holding): Grant {
 }
 
 /** Versions before 1.2 recognize a manual reboot by this prefix in its reason. */
-const orderedBy = 'ordered by ';
+const manualPrefix = 'ordered by ';
 
-export function orderedReason(order: Order): string {
-  return orderedBy + orderText(order);
+export function manualReason(order: Order): string {
+  return manualPrefix + orderText(order);
 }
 
 function decodeRequest({ request, since }: StoredPhase): Request {
@@ -136,18 +136,18 @@ function decodeRequest({ request, since }: StoredPhase): Request {
     reason: '',
     isAsking: false,
   };
-  const isOfOrder = rest.reason.startsWith(orderedBy) && isOfSource !== true;
-  return { ...rest, origin: isOfOrder ? 'order' : 'source' };
+  const isManual = rest.reason.startsWith(manualPrefix) && isOfSource !== true;
+  return { ...rest, origin: isManual ? 'order' : 'source' };
 }
 
 function encodeRequest({ origin, ...request }: Request): RebootRequest {
-  const looksOrdered = origin === 'source' && request.reason.startsWith(orderedBy);
-  return looksOrdered ? { ...request, isOfSource: true } : request;
+  const looksManual = origin === 'source' && request.reason.startsWith(manualPrefix);
+  return looksManual ? { ...request, isOfSource: true } : request;
 }
 
 export function decodeHealth(record: StoredHealth): Health {
   const { unfit: why, unfitSince: since, unfitCause } = record;
-  const proof = decodeProof(record);
+  const proof = decodeSoakState(record);
   return why === undefined
     ? proof
     : { kind: 'red', cause: unfitCause ?? 'check', why, since, proof };
@@ -157,18 +157,18 @@ export function decodeHealth(record: StoredHealth): Health {
  * A rerun request removes `provenIn`. A 1.0 agent responds by writing it again, but doesn't clear
  * `askedIn`.
  */
-function decodeProof({ provenIn, askedIn }: StoredHealth): Proof {
+function decodeSoakState({ provenIn, askedIn }: StoredHealth): SoakState {
   if (provenIn !== undefined) return { kind: 'green', session: provenIn };
   return askedIn === undefined ? { kind: 'unproven' } : { kind: 'asked', session: askedIn };
 }
 
 function encodeHealth(health: Health): StoredHealth {
-  const proof = proofOf(health);
-  const red = health.kind === 'red' ? health : undefined;
+  const proof = soakStateOf(health);
+  const unhealthy = health.kind === 'red' ? health : undefined;
   return {
-    unfit: red?.why,
-    unfitSince: red?.since,
-    unfitCause: red?.cause === 'check' ? undefined : red?.cause,
+    unfit: unhealthy?.why,
+    unfitSince: unhealthy?.since,
+    unfitCause: unhealthy?.cause === 'check' ? undefined : unhealthy?.cause,
     provenIn: proof.kind === 'green' ? proof.session : undefined,
     askedIn: proof.kind === 'asked' ? proof.session : undefined,
   };

@@ -80,7 +80,7 @@ const readStoredGroup: Reader<GroupPolicy> = reader('group policy', {
  * Makes versions before 1.2 treat an unconfirmed count as 1. Version 1.1 does the same for 1.0,
  * using the year 9999.
  */
-export const heldBackForOld: PastLimits = {
+export const legacyUnconfirmedLimits: PastLimits = {
   by: 'a limit that nobody has confirmed',
   until: Date.UTC(9998, 0),
   grants: 0,
@@ -90,7 +90,7 @@ export const heldBackForOld: PastLimits = {
 export function readGroup(text: string): GroupPolicy {
   const policy = readStoredGroup(text);
   const { past, ...others } = policy;
-  return past !== undefined && past.until >= heldBackForOld.until ? others : policy;
+  return past !== undefined && past.until >= legacyUnconfirmedLimits.until ? others : policy;
 }
 
 export const readFleet: Reader<FleetPolicy> = reader('fleet policy', policyFields(fleetRows));

@@ -25,7 +25,7 @@ import {
 import type { Labels } from './labels.ts';
 import {
   type AliveRecord,
-  type DoubtCause,
+  type PatchIssueCause,
   type Failure,
   type FailureRecord,
   type Grant,
@@ -34,16 +34,16 @@ import {
   hostStates,
   type Order,
   type PaceRecord,
-  type Pass,
+  type CanaryPass,
   type PassesRecord,
   type RebootRequest,
   type RefusedMachine,
   type SharedBackend,
   type Stop,
-  type Undelivered,
+  type DeliveryFailure,
   type UnmetCondition,
   type Verdict,
-  type VersionHold,
+  type VersionPauseRecord,
 } from './records.ts';
 
 const labels: Field<Labels> = (value): value is Labels =>
@@ -146,7 +146,7 @@ const host: FieldsOf<HostRecord> = {
     record({
       since: time,
       why: text,
-      cause: optional(word<DoubtCause>()),
+      cause: optional(word<PatchIssueCause>()),
       skipped: optional(texts),
     }),
   ),
@@ -222,13 +222,13 @@ const stop: FieldsOf<Stop> = {
 };
 export const readStop: Reader<Stop> = reader('stop', stop);
 
-const versionHold: FieldsOf<VersionHold> = {
+const versionPause: FieldsOf<VersionPauseRecord> = {
   ...order,
   stop: optional(record({ ...stop, pause: optional(record(order)) })),
 };
-export const readVersionHold: Reader<VersionHold> = reader('order', versionHold);
+export const readVersionPause: Reader<VersionPauseRecord> = reader('order', versionPause);
 
-const pass: FieldsOf<Pass> = {
+const pass: FieldsOf<CanaryPass> = {
   version: optional(text),
   packages: optional(texts),
   updatedAt: time,
@@ -249,14 +249,14 @@ const unmet: FieldsOf<UnmetCondition> = {
 };
 export const readUnmet: Reader<UnmetCondition> = reader('condition result', unmet);
 
-const undelivered: FieldsOf<Undelivered> = {
+const undelivered: FieldsOf<DeliveryFailure> = {
   to: text,
   from: anyText,
   since: time,
   why: anyText,
   isDropped: flag,
 };
-export const readUndelivered: Reader<Undelivered> = reader('webhook state', undelivered);
+export const readUndelivered: Reader<DeliveryFailure> = reader('webhook state', undelivered);
 
 const entry: FieldsOf<HistoryEntry> = {
   kind: word(),

@@ -1,10 +1,10 @@
 /** Keeps one host serving in each load balancer backend. The coordinator and the agents share this rule. */
 
 import type { FleetHost } from '../fleet-host.ts';
-import { isHolding, type Phase, requestOf, slotOf } from '../records/phases.ts';
+import { holdsSlot, type Phase, requestOf, slotOf } from '../records/phases.ts';
 import type { BackendReport, HostRecord, SharedBackend } from '../records/records.ts';
-import { type Block, lasting } from './block.ts';
-import type { HostCase } from './cases.ts';
+import { type Block, lastingReason } from './block.ts';
+import type { HostContext } from './cases.ts';
 import { fullGroup, ignoredBy } from './limit-blocks.ts';
 
 export interface OtherHost {
@@ -13,12 +13,12 @@ export interface OtherHost {
 }
 
 /** A backend that cannot do without a host. */
-export interface Shortage {
+export interface BackendShortage {
   readonly backend: SharedBackend;
   readonly why: string;
 }
 
-interface Claimant {
+interface DrainCandidate {
   readonly group: string;
   readonly shared: readonly SharedBackend[];
   /** When the backends were read. Omitted if they were read after the other hosts' records. */
@@ -26,10 +26,10 @@ interface Claimant {
 }
 
 /** A deploy often keeps the other servers out of rotation for this long. */
-const ordinaryMs = 5 * 60_000;
+const deployGraceMs = 5 * 60_000;
 
 /** @param ahead the hosts whose slots come first. */
-export function shortageOf(own: Claimant, ahead: readonly OtherHost[]): Shortage | undefined {
+export function shortageOf(own: DrainCandidate, ahead: readonly OtherHost[]): BackendShortage | undefined {
   for (const backend of own.shared.filter(({ isUsed }) => isUsed)) {
     const leaving = ahead.filter((other) => mayLeave(other, backend, own));
     if (backend.spares <= leaving.length) return { backend, why: shortageText(backend, leaving) };
@@ -40,8 +40,8 @@ export function shortageOf(own: Claimant, ahead: readonly OtherHost[]): Shortage
 /**
  * Returns whether a host that is going down may still be included in the backend's `spares` count.
  */
-function mayLeave({ record, phase }: OtherHost, backend: SharedBackend, own: Claimant): boolean {
-  if (!isHolding(phase)) return false;
+function mayLeave({ record, phase }: OtherHost, backend: SharedBackend, own: DrainCandidate): boolean {
+  if (!holdsSlot(phase)) return false;
   const isNamed = phase.slot.backends?.includes(backend.name);
   // 1.3 agents report their backends only when they start to drain, and older ones never do.
   if (phase.kind === 'granted') return isNamed ?? true;
@@ -74,7 +74,7 @@ export function backendNamesOf(host: FleetHost): string[] | undefined {
   return reportOf(host)?.shared.map(({ name }) => name);
 }
 
-export function lastServer(what: HostCase): Block | undefined {
+export function lastServer(what: HostContext): Block | undefined {
   const { fleet, host, now } = what;
   const report = reportOf(host);
   if (report === undefined) return undefined;
@@ -94,6 +94,6 @@ export function lastServer(what: HostCase): Block | undefined {
   const isComingBack = holders.some(
     ({ phase }) => !('failure' in phase) && slotOf(phase)?.backends?.includes(backend.name),
   );
-  const isLasting = backend.spares === 0 && !isComingBack && now >= report.at + ordinaryMs;
-  return isLasting ? lasting('backend', why) : { kind: 'backend', message: why };
+  const isLasting = backend.spares === 0 && !isComingBack && now >= report.at + deployGraceMs;
+  return isLasting ? lastingReason('backend', why) : { kind: 'backend', message: why };
 }

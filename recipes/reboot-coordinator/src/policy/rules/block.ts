@@ -45,12 +45,12 @@ export interface Block {
   readonly cure?: string | undefined;
 }
 
-export function lasting(kind: BlockKind, message: string): Block {
+export function lastingReason(kind: BlockKind, message: string): Block {
   return { kind, message, isLasting: true };
 }
 
-export function withCure(block: Block, cure: string): Block {
-  return { ...block, message: `${block.message}; ${cure}`, cure };
+export function withRemedy(reason: Block, cure: string): Block {
+  return { ...reason, message: `${reason.message}; ${cure}`, cure };
 }
 
 /** Returns the message without the command that {@link withRemedy} appended. */
@@ -74,16 +74,16 @@ export function waitSentence(
 /**
  * An operator can override these reasons by requesting a reboot outside the maintenance windows.
  */
-export function isOfWindows({ kind }: Block): boolean {
+export function isWindowReason({ kind }: Block): boolean {
   return kind === 'window_closed' || kind === 'clock';
 }
 
 /** @param scope the options of `lockstep reboot resume` that end the pause. */
-export function pausedBlock(what: string, order: Order, scope: string, timeZone: string): Block {
+export function pausedReason(what: string, order: Order, scope: string, timeZone: string): Block {
   const { until } = order;
   const end = until === undefined ? '' : `, until ${localTimeText(until, timeZone)}`;
   const message = `${what} is paused by ${orderText(order)}${end}`;
-  return withCure({ kind: 'paused', message }, `to continue, run lockstep reboot resume ${scope}`);
+  return withRemedy({ kind: 'paused', message }, `to continue, run lockstep reboot resume ${scope}`);
 }
 
 export const noCoordinator: Block = {

@@ -4,21 +4,21 @@
  */
 
 import { hasLeft } from '../departure.ts';
-import { type FleetHost, isConnected, nameOf, useOf } from '../fleet-host.ts';
+import { type FleetHost, isConnected, nameOf, availabilityOf } from '../fleet-host.ts';
 import { healthyMsOf, passesOf } from '../passes.ts';
-import { isHolding, requestOf } from '../records/phases.ts';
-import type { HostRecord, Pass } from '../records/records.ts';
+import { holdsSlot, requestOf } from '../records/phases.ts';
+import type { HostRecord, CanaryPass } from '../records/records.ts';
 import { policyDefaults } from '../records/settings.ts';
 import { downSentence } from '../sentences.ts';
-import { type Block, lasting } from './block.ts';
-import type { CanaryResult, HostCase } from './cases.ts';
+import { type Block, lastingReason } from './block.ts';
+import type { CanaryResult, HostContext } from './cases.ts';
 
-interface CanaryCase extends HostCase {
+interface CanaryContext extends HostContext {
   readonly canary: string;
   readonly forMs: number;
 }
 
-export function canaryBlock(given: HostCase): Block | undefined {
+export function canaryWaitReason(given: HostContext): Block | undefined {
   const { group, host, canaryResults } = given;
   const { canary, canaryForMs: forMs = policyDefaults.canaryForMs } = group.policy ?? {};
   const request = requestOf(host.phase);
@@ -36,7 +36,7 @@ export function canaryBlock(given: HostCase): Block | undefined {
     return result.block ?? headStart(what, at);
   }
   if (target !== undefined && target !== host.record.version)
-    return cached(`version ${target}`, () => ({ block: versionBlock(what, target) })).block;
+    return cached(`version ${target}`, () => ({ block: versionWaitReason(what, target) })).block;
   if (target === undefined && canary !== group.name) return unknownTarget(canary);
   if (origin === 'order' || host.ordered !== undefined) return undefined;
   const { coversUntil = Number.NEGATIVE_INFINITY, block } = cached('unnamed', () =>
@@ -49,54 +49,54 @@ export function canaryBlock(given: HostCase): Block | undefined {
  * An update reaches hosts at different times, and some updates never reach the canary group. A host
  * therefore waits for that group only for a while, and then tests the update itself.
  */
-function headStart(what: CanaryCase, askedAt: number): Block | undefined {
+function headStart(what: CanaryContext, requestedAt: number): Block | undefined {
   const { group, canary, forMs, now } = what;
-  const until = askedAt + Math.min(forMs, policyDefaults.headStartMsMax);
+  const until = requestedAt + Math.min(forMs, policyDefaults.headStartMsMax);
   if (canary === group.name || now >= until) return undefined;
-  return waits(`canary group ${canary} may also get this update and would test it first`, until);
+  return canaryWait(`canary group ${canary} may also get this update and would test it first`, until);
 }
 
 function unknownTarget(canary: string): Block {
-  return lasting(
+  return lastingReason(
     'canary',
     `its next version is unknown, so it cannot follow canary group ${canary} (an agent that finds no kernel needs --target-command, and FleetLock clients do not report versions)`,
   );
 }
 
-function passesIn({ fleet, forMs, now }: CanaryCase, names: readonly string[]): Pass[] {
+function passesIn({ fleet, forMs, now }: CanaryContext, names: readonly string[]): CanaryPass[] {
   return [...new Set(names)]
     .flatMap((name) => fleet.groups.get(name) ?? [])
     .flatMap((group) => passesOf(fleet, group, now).all)
     .filter(({ healthyMs }) => healthyMs >= forMs);
 }
 
-function versionBlock(what: CanaryCase, target: string): Block | undefined {
+function versionWaitReason(what: CanaryContext, target: string): Block | undefined {
   const { group, canary, forMs, now } = what;
   const hosts = othersIn(what, canary);
   const running = hosts.filter(({ record }) => record.version === target);
-  const down = running.find((host) => useOf(host) === 'lost');
+  const down = running.find((host) => availabilityOf(host) === 'lost');
   const hasPassed = passesIn(what, [canary]).some(({ version }) => version === target);
   // Within its own group, a canary that is down already counts against the limit.
   if (hasPassed && (down === undefined || canary === group.name)) return undefined;
-  if (down !== undefined) return downBlock(down);
+  if (down !== undefined) return canaryDownReason(down);
   const healthyMs = highest(running.map((host) => healthyMsOf(host, 0, now)));
   if (Number.isFinite(healthyMs))
-    return waits(`canary group ${canary} is still testing ${target}`, now + forMs - healthyMs);
+    return canaryWait(`canary group ${canary} is still testing ${target}`, now + forMs - healthyMs);
   const coming = hosts.filter(({ phase }) => requestOf(phase)?.target === target);
   if (canary === group.name)
-    return behind(
-      [...running, ...coming].find(({ phase }) => isHolding(phase)),
+    return waitForCanary(
+      [...running, ...coming].find(({ phase }) => holdsSlot(phase)),
       target,
     );
   const message = `no host in canary group ${canary} is running ${target} yet`;
-  return coming.length > 0 ? waits(message) : lasting('canary', message);
+  return coming.length > 0 ? canaryWait(message) : lastingReason('canary', message);
 }
 
 /**
  * An update such as a new libc has no name. It has passed if a host that rebooted for an update
  * after the request has stayed healthy.
  */
-function unnamedResult(what: CanaryCase): CanaryResult {
+function unnamedResult(what: CanaryContext): CanaryResult {
   const passes = passesIn(what, [what.canary, what.group.name]);
   const unnamed = passes.filter(({ version, packages }) => (version ?? packages) === undefined);
   const coversUntil = highest(unnamed.map(({ updatedAt }) => updatedAt));
@@ -105,7 +105,7 @@ function unnamedResult(what: CanaryCase): CanaryResult {
   return downCanary(what) ?? { coversUntil, block: testInProgress(what, testedSince) };
 }
 
-function packageResult(what: CanaryCase): CanaryResult {
+function packageResult(what: CanaryContext): CanaryResult {
   const passes = passesIn(what, [what.canary, what.group.name]).filter((one) => one.packages);
   const packages = new Set(passes.flatMap((pass) => pass.packages ?? []));
   const lastPassedAt = highest(passes.map(({ updatedAt }) => updatedAt));
@@ -119,11 +119,11 @@ function packageResult(what: CanaryCase): CanaryResult {
 }
 
 /** One canary's pass does not excuse another that is down during its canary period. */
-function downCanary(what: CanaryCase): CanaryResult | undefined {
+function downCanary(what: CanaryContext): CanaryResult | undefined {
   const down = separateCanaries(what).find(
-    (host) => host.record.trying !== undefined && useOf(host) === 'lost',
+    (host) => host.record.trying !== undefined && availabilityOf(host) === 'lost',
   );
-  return down && { block: downBlock(down) };
+  return down && { block: canaryDownReason(down) };
 }
 
 /**
@@ -131,7 +131,7 @@ function downCanary(what: CanaryCase): CanaryResult | undefined {
  * @param testedSince returns when a host got an update that has not passed yet, if it has one.
  */
 function testInProgress(
-  what: CanaryCase,
+  what: CanaryContext,
   testedSince: (record: HostRecord) => number | undefined,
 ): Block | undefined {
   const { group, forMs, now } = what;
@@ -139,22 +139,22 @@ function testInProgress(
   const hosts = [...early, ...othersIn(what, group.name)];
   let first: { readonly host: FleetHost; readonly healthyMs: number } | undefined;
   for (const host of hosts) {
-    const since = isHolding(host.phase) ? undefined : testedSince(host.record);
+    const since = holdsSlot(host.phase) ? undefined : testedSince(host.record);
     if (since === undefined) continue;
     const healthyMs = healthyMsOf(host, since, now) ?? Number.NEGATIVE_INFINITY;
     if (first === undefined || healthyMs > first.healthyMs) first = { host, healthyMs };
   }
   if (first !== undefined) {
-    if (!Number.isFinite(first.healthyMs)) return downBlock(first.host);
+    if (!Number.isFinite(first.healthyMs)) return canaryDownReason(first.host);
     const until = now + forMs - first.healthyMs;
-    return waits(`${nameOf(first.host)} is still in its canary period`, until);
+    return canaryWait(`${nameOf(first.host)} is still in its canary period`, until);
   }
   const next =
-    hosts.find(({ phase }) => isHolding(phase)) ??
+    hosts.find(({ phase }) => holdsSlot(phase)) ??
     early.find(
       (host) => host.phase.kind === 'waiting' && isConnected(host) && host.paused === undefined,
     );
-  return behind(next, 'the update');
+  return waitForCanary(next, 'the update');
 }
 
 function highest(numbers: readonly (number | undefined)[]): number {
@@ -164,7 +164,7 @@ function highest(numbers: readonly (number | undefined)[]): number {
   );
 }
 
-function separateCanaries(what: CanaryCase): FleetHost[] {
+function separateCanaries(what: CanaryContext): FleetHost[] {
   return what.canary === what.group.name ? [] : othersIn(what, what.canary);
 }
 
@@ -172,29 +172,29 @@ function separateCanaries(what: CanaryCase): FleetHost[] {
  * Returns a group's hosts. A host that is being rechecked doesn't wait for itself or for later
  * slots.
  */
-function othersIn({ fleet, host }: CanaryCase, group: string): FleetHost[] {
+function othersIn({ fleet, host }: CanaryContext, group: string): FleetHost[] {
   const hosts = [...(fleet.groups.get(group)?.hosts.values() ?? [])];
-  if (!isHolding(host.phase)) return hosts;
+  if (!holdsSlot(host.phase)) return hosts;
   const own = Number(host.phase.slot.id);
-  return hosts.filter(({ phase }) => !isHolding(phase) || Number(phase.slot.id) < own);
+  return hosts.filter(({ phase }) => !holdsSlot(phase) || Number(phase.slot.id) < own);
 }
 
-function waits(message: string, until?: number): Block {
+function canaryWait(message: string, until?: number): Block {
   return { kind: 'canary', message, ...(until === undefined ? {} : { until }) };
 }
 
 /** If there is no canary yet, the requesting host becomes the canary. */
-function behind(first: FleetHost | undefined, update: string): Block | undefined {
+function waitForCanary(first: FleetHost | undefined, update: string): Block | undefined {
   if (first === undefined) return undefined;
-  const isLost = useOf(first) === 'lost';
-  return isLost ? downBlock(first) : waits(`${nameOf(first)} is the canary for ${update}`);
+  const isLost = availabilityOf(first) === 'lost';
+  return isLost ? canaryDownReason(first) : canaryWait(`${nameOf(first)} is the canary for ${update}`);
 }
 
-function downBlock(host: FleetHost): Block {
+function canaryDownReason(host: FleetHost): Block {
   const { health, phase, record } = host;
-  const why = health.kind === 'red' && !isHolding(phase) ? ` (${health.why})` : '';
+  const why = health.kind === 'red' && !holdsSlot(phase) ? ` (${health.why})` : '';
   const message = `in group ${record.group}, canary ${downSentence([host])}${why}`;
   // A host that has left is removed automatically.
   if (hasLeft(host)) return { kind: 'canary', message };
-  return { ...lasting('canary', message), canary: record.id };
+  return { ...lastingReason('canary', message), canary: record.id };
 }

@@ -3,21 +3,21 @@
 import type { FleetGroup } from '../fleet-group.ts';
 import type { FleetHost } from '../fleet-host.ts';
 import type { FleetState } from '../fleet-state.ts';
-import type { Ignored } from '../usage.ts';
+import type { IgnoredHosts } from '../usage.ts';
 import type { Block } from './block.ts';
 import type { Circumstances } from './circumstances.ts';
 
-export interface FleetCase extends Circumstances {
+export interface FleetContext extends Circumstances {
   readonly fleet: FleetState;
   /** The hosts that do not count against the limits. */
-  readonly ignored?: Ignored | undefined;
+  readonly ignored?: IgnoredHosts | undefined;
 }
 
-export interface GroupCase extends FleetCase {
+export interface GroupContext extends FleetContext {
   readonly group: FleetGroup;
 }
 
-export interface ZoneCase extends FleetCase {
+export interface ZoneContext extends FleetContext {
   readonly zone: string | undefined;
 }
 
@@ -25,7 +25,7 @@ export interface ZoneCase extends FleetCase {
  * For rules that depend only on a host, its group's policy and the blocked versions. The queues
  * reapply them whenever one of these changes, so that a decision doesn't have to scan every host.
  */
-export interface OwnCase extends Pick<GroupCase, 'fleet' | 'group' | 'now'> {
+export interface HostOnlyContext extends Pick<GroupContext, 'fleet' | 'group' | 'now'> {
   readonly host: FleetHost;
 }
 
@@ -39,7 +39,7 @@ export interface CanaryResult {
   readonly block?: Block | undefined;
 }
 
-export interface HostCase extends GroupCase, OwnCase {
+export interface HostContext extends GroupContext, HostOnlyContext {
   /** A cache that the hosts of a group share while no record changes. */
   readonly canaryResults: Map<string, CanaryResult>;
 }

@@ -1,22 +1,22 @@
 import type { Fleet } from '../fleet.ts';
 import type { FleetGroup } from '../fleet-group.ts';
-import { type FleetHost, ignoresWindows, useOf } from '../fleet-host.ts';
-import { compareWaiting, type Waiting } from '../host-queue.ts';
+import { type FleetHost, ignoresWindows, availabilityOf } from '../fleet-host.ts';
+import { compareEntries, type QueueEntry } from '../host-queue.ts';
 import { policyDefaults } from '../records/settings.ts';
 import { decodeHost } from '../records/stored-host.ts';
-import { granted } from '../steps/slots.ts';
-import type { Ignored } from '../usage.ts';
+import { grantSlot } from '../steps/slots.ts';
+import type { IgnoredHosts } from '../usage.ts';
 import { backendNamesOf } from './backends.ts';
-import { type Block, isOfWindows, noCoordinator } from './block.ts';
+import { type Block, isWindowReason, noCoordinator } from './block.ts';
 import type { Circumstances } from './circumstances.ts';
-import { budgetInDoubt, budgetsOf, doubtText, ignoredBy } from './limit-blocks.ts';
+import { budgetAtRisk, budgetsOf, pendingRerunsText, ignoredBy } from './limit-blocks.ts';
 import {
-  blocksOf,
-  fleetBlocks,
-  groupBlocks,
-  neighbourBlocks,
-  sharedBlocks,
-  zoneBlocks,
+  waitReasonsOf,
+  fleetWaitReasons,
+  groupWaitReasons,
+  neighborWaitReasons,
+  sharedWaitReasons,
+  zoneWaitReasons,
 } from './rules.ts';
 
 export interface Granting {
@@ -38,7 +38,7 @@ export const grantsMax = 16;
  * Used for wait reasons shared by all hosts, because which unavailable hosts count depends on the
  * requesting host.
  */
-const busyOnly: Ignored = { allDown: true };
+const busyOnly: IgnoredHosts = { allDown: true };
 
 /**
  * Returns the slots to grant now. Examines only the first hosts of each queue, so the cost depends on the number of
@@ -58,16 +58,16 @@ export function decide(fleet: Fleet, what: Circumstances): Decision {
   });
   try {
     while (grants.length < grantsMax && waiting.length > closed.size) {
-      const held = fleetBlocks({ ...what, fleet, ignored: busyOnly }).filter((block) =>
-        isBlocking(block, what),
+      const held = fleetWaitReasons({ ...what, fleet, ignored: busyOnly }).filter((reason) =>
+        stillApplies(reason, what),
       );
       for (const { until } of held) wake(until);
       if (held.length > 0) break;
-      const next = nextOf(fleet, { waiting, closed, what, wake });
+      const next = nextCandidate(fleet, { waiting, closed, what, wake });
       if (next === undefined) break;
       const { group, host, one } = next;
-      grants.push({ host, ...times(fleet, { group, host }, what.now) });
-      undo.push(takeSlot(fleet, { group, host, one, now: what.now }));
+      grants.push({ host, ...slotDeadlines(fleet, { group, host }, what.now) });
+      undo.push(simulateGrant(fleet, { group, host, one, now: what.now }));
     }
   } finally {
     for (const undoOne of undo.reverse()) undoOne();
@@ -75,7 +75,7 @@ export function decide(fleet: Fleet, what: Circumstances): Decision {
   return { grants, wakeAt };
 }
 
-interface Search {
+interface GrantSearch {
   readonly waiting: readonly FleetGroup[];
   /** Groups that get no further grants in this decision. */
   readonly closed: Set<FleetGroup>;
@@ -86,18 +86,18 @@ interface Search {
 interface Candidate {
   readonly group: FleetGroup;
   readonly host: FleetHost;
-  readonly one: Waiting;
+  readonly one: QueueEntry;
 }
 
-function nextOf(fleet: Fleet, { waiting, closed, what, wake }: Search): Candidate | undefined {
+function nextCandidate(fleet: Fleet, { waiting, closed, what, wake }: GrantSearch): Candidate | undefined {
   let best: Candidate | undefined;
   for (const group of waiting) {
     if (closed.has(group)) continue;
-    const blocks = groupBlocks({ ...what, fleet, group, ignored: busyOnly }).filter((block) =>
-      isBlocking(block, what),
+    const blocks = groupWaitReasons({ ...what, fleet, group, ignored: busyOnly }).filter((reason) =>
+      stillApplies(reason, what),
     );
     for (const { until } of blocks) wake(until);
-    const first = firstOf(fleet, group, { ...what, blocks, wake });
+    const first = firstEligible(fleet, group, { ...what, blocks, wake });
     if (first === undefined) closed.add(group);
     else if (best === undefined || goesBefore(first, best)) best = first;
   }
@@ -108,18 +108,18 @@ function nextOf(fleet: Fleet, { waiting, closed, what, wake }: Search): Candidat
  * Returns the first host in a group's queues that passes all rules. The queues have already applied
  * the host-only rules.
  */
-function firstOf(
+function firstEligible(
   fleet: Fleet,
   group: FleetGroup,
-  what: Circumstances & Pick<Search, 'wake'> & { readonly blocks: readonly Block[] },
+  what: Circumstances & Pick<GrantSearch, 'wake'> & { readonly blocks: readonly Block[] },
 ): Candidate | undefined {
   const canaryResults = new Map();
   const isClosed = what.blocks.length > 0;
-  if (!what.blocks.every(isOfWindows)) return undefined;
+  if (!what.blocks.every(isWindowReason)) return undefined;
   let best: Candidate | undefined;
   for (const [zone, queue] of group.queues) {
     if (queue.length === 0) continue;
-    const ofZone = zoneBlocks({ ...what, fleet, zone: zone || undefined, ignored: busyOnly });
+    const ofZone = zoneWaitReasons({ ...what, fleet, zone: zone || undefined, ignored: busyOnly });
     for (const { until } of ofZone) what.wake(until);
     if (ofZone.length > 0) continue;
     for (const one of queue) {
@@ -127,16 +127,16 @@ function firstOf(
       if (isClosed && !one.isOrdered) break;
       const host = group.hosts.get(one.host);
       if (host === undefined || (isClosed && !ignoresWindows(host, what.now))) continue;
-      if (!hasRoom(fleet, host)) {
+      if (!hasFreeSlot(fleet, host)) {
         if (one.isOrdered) continue;
         // The remaining hosts are also up, so there is no free slot for them either.
         break;
       }
-      const blocks = neighbourBlocks({ ...what, fleet, group, host, canaryResults });
+      const blocks = neighborWaitReasons({ ...what, fleet, group, host, canaryResults });
       for (const { until } of blocks) what.wake(until);
       if (blocks.length > 0) continue;
       const candidate = { group, host, one };
-      if (best === undefined || compareWaiting(one, best.one) < 0) best = candidate;
+      if (best === undefined || compareEntries(one, best.one) < 0) best = candidate;
       break;
     }
   }
@@ -147,27 +147,27 @@ function firstOf(
  * Returns whether each of the host's limits has a free slot, even if the hosts rerunning their
  * checks turn out to be down.
  */
-function hasRoom(fleet: Fleet, host: FleetHost): boolean {
+function hasFreeSlot(fleet: Fleet, host: FleetHost): boolean {
   const budgets = budgetsOf(fleet, host.record);
   const ignored = ignoredBy(host);
   const isFull = budgets.some(({ usage, limit, writeOff }) =>
     usage.isFull(limit, writeOff, ignored),
   );
-  return !isFull && budgetInDoubt(budgets, ignored) === undefined;
+  return !isFull && budgetAtRisk(budgets, ignored) === undefined;
 }
 
 function goesBefore(a: Candidate, b: Candidate): boolean {
   const of = ({ group }: Candidate): number => group.policy?.priority ?? 0;
   if (a.one.isOrdered !== b.one.isOrdered) return a.one.isOrdered;
-  return of(a) === of(b) ? compareWaiting(a.one, b.one) < 0 : of(a) > of(b);
+  return of(a) === of(b) ? compareEntries(a.one, b.one) < 0 : of(a) > of(b);
 }
 
 /** An unmet condition applies only until it is due to be checked again. */
-function isBlocking({ kind, until = Infinity }: Block, { now }: Circumstances): boolean {
+function stillApplies({ kind, until = Infinity }: Block, { now }: Circumstances): boolean {
   return kind !== 'condition' || now < until;
 }
 
-function times(
+function slotDeadlines(
   fleet: Fleet,
   { group, host }: Pick<Candidate, 'group' | 'host'>,
   now: number,
@@ -181,13 +181,13 @@ function times(
 }
 
 /** Updates the counts, queues and gaps as if the slot were granted. @returns a function that reverts the changes. */
-function takeSlot(
+function simulateGrant(
   fleet: Fleet,
   { group, host, one, now }: Candidate & { readonly now: number },
 ): () => void {
   const { zone } = host.record;
   const usages = [fleet.usage, group.usage, ...(zone === undefined ? [] : [fleet.zones.get(zone)])];
-  const was = useOf(host);
+  const was = availabilityOf(host);
   const count = (from: typeof was, to: typeof was): void => {
     for (const usage of usages) {
       usage?.add(host.record, from, -1);
@@ -198,7 +198,7 @@ function takeSlot(
   const { record } = host;
   const id = String(fleet.guard.grants + 1);
   const slot = { id, at: now, startBy: now, backends: backendNamesOf(host) };
-  const holding = { ...host, phase: granted(decodeHost(record), slot).host.phase };
+  const holding = { ...host, phase: grantSlot(decodeHost(record), slot).host.phase };
   count(was, 'busy');
   group.queue(zone ?? '').delete(one);
   fleet.pace = { ...fleet.pace, grantedAt: now };
@@ -217,7 +217,7 @@ function takeSlot(
   };
 }
 
-export interface Reasons {
+export interface WaitReasons {
   /** Returns all of a host's wait reasons, its own first; empty unless it is waiting. */
   whyNot(host: FleetHost): readonly Block[];
   /**
@@ -228,9 +228,9 @@ export interface Reasons {
 }
 
 /** Computes the group's and the fleet's wait reasons once for all hosts. */
-export function reasonsIn(fleet: Fleet, group: FleetGroup, what: Circumstances): Reasons {
-  const shared = sharedBlocks({ ...what, fleet, group });
-  const queue = [...group.queues.values()].flatMap((one) => [...one]).sort(compareWaiting);
+export function reasonsIn(fleet: Fleet, group: FleetGroup, what: Circumstances): WaitReasons {
+  const shared = sharedWaitReasons({ ...what, fleet, group });
+  const queue = [...group.queues.values()].flatMap((one) => [...one]).sort(compareEntries);
   const positions = new Map(queue.map(({ host }, at) => [host, at + 1]));
   const canaryResults = new Map();
   return {
@@ -241,7 +241,7 @@ export function reasonsIn(fleet: Fleet, group: FleetGroup, what: Circumstances):
       const ignored = ignoredBy(host);
       // An unhealthy host doesn't count against itself.
       const known = host.health.kind === 'red' ? undefined : shared;
-      const blocks = blocksOf(
+      const blocks = waitReasonsOf(
         { ...what, fleet, group, host, ignored, canaryResults },
         'grant',
         known,
@@ -254,8 +254,8 @@ export function reasonsIn(fleet: Fleet, group: FleetGroup, what: Circumstances):
       if (blocks.length > 0) return blocks;
       if (what.lacksCoordinator && record.via === 'agent')
         return [{ ...noCoordinator, isLasting: true }];
-      const doubt = budgetInDoubt(budgetsOf(fleet, record), ignored);
-      const but = doubt === undefined ? '' : `, but ${doubtText(doubt, ignored)}`;
+      const atRisk = budgetAtRisk(budgetsOf(fleet, record), ignored);
+      const but = atRisk === undefined ? '' : `, but ${pendingRerunsText(atRisk, ignored)}`;
       return [{ kind: 'next', message: `it is next${but}` }];
     },
   };

@@ -4,42 +4,42 @@ import type { FleetGroup } from '../fleet-group.ts';
 import { type FleetHost, nameOf } from '../fleet-host.ts';
 import type { FleetState } from '../fleet-state.ts';
 import { showLimit } from '../records/limit.ts';
-import { isHolding, slotOf } from '../records/phases.ts';
+import { holdsSlot, slotOf } from '../records/phases.ts';
 import type { HostRecord } from '../records/records.ts';
 import { type Limit, type PastLimits, policyDefaults } from '../records/settings.ts';
 import { downSentence } from '../sentences.ts';
-import type { Ignored, Usage } from '../usage.ts';
+import type { IgnoredHosts, SlotUsage } from '../usage.ts';
 import type { Block } from './block.ts';
-import type { FleetCase, GroupCase, ZoneCase } from './cases.ts';
+import type { FleetContext, GroupContext, ZoneContext } from './cases.ts';
 
 /** Hosts that share a limit. */
-export interface Budget {
+export interface SlotBudget {
   readonly kind: 'full' | 'zone_full' | 'fleet_full';
   /** For example, `group "db"`. */
   readonly what: string;
-  readonly usage: Usage;
+  readonly usage: SlotUsage;
   readonly limit: Limit;
   readonly writeOff: number;
 }
 
-function groupBudget({ title: what, usage, limit, policy }: FleetGroup): Budget | undefined {
+function groupBudget({ title: what, usage, limit, policy }: FleetGroup): SlotBudget | undefined {
   const { writeOff = policyDefaults.writeOff } = policy ?? {};
   return limit && { kind: 'full', what, usage, limit, writeOff };
 }
 
-function zoneBudget({ zones, policy }: FleetState, zone: string | undefined): Budget | undefined {
+function zoneBudget({ zones, policy }: FleetState, zone: string | undefined): SlotBudget | undefined {
   const { zoneLimit: limit } = policy;
   const usage = zone === undefined ? undefined : zones.get(zone);
   const what = `zone ${JSON.stringify(zone)}`;
   return limit && usage && { kind: 'zone_full', what, usage, limit, writeOff: 0 };
 }
 
-function fleetBudget({ usage, policy }: FleetState): Budget | undefined {
+function fleetBudget({ usage, policy }: FleetState): SlotBudget | undefined {
   const { limit, writeOff = policyDefaults.writeOff } = policy;
   return limit && { kind: 'fleet_full', what: 'the fleet', usage, limit, writeOff };
 }
 
-export function budgetsOf(fleet: FleetState, { group, zone }: HostRecord): Budget[] {
+export function budgetsOf(fleet: FleetState, { group, zone }: HostRecord): SlotBudget[] {
   const all = [groupBudget(fleet.group(group)), zoneBudget(fleet, zone), fleetBudget(fleet)];
   return all.filter((budget) => budget !== undefined);
 }
@@ -49,29 +49,29 @@ export function budgetsOf(fleet: FleetState, { group, zone }: HostRecord): Budge
  * host may still be serving, because a check can depend on other hosts. It therefore ignores other
  * hosts that are down only if an operator requested its reboot while it was unhealthy.
  */
-export function ignoredBy({ record, phase, health, ordered }: FleetHost): Ignored {
-  const isRed = isHolding(phase) ? phase.slot.wasRed === true : health.kind === 'red';
-  return { ids: [record.id], allDown: isRed && ordered?.isForRedHost === true };
+export function ignoredBy({ record, phase, health, ordered }: FleetHost): IgnoredHosts {
+  const isUnhealthy = holdsSlot(phase) ? phase.slot.wasRed === true : health.kind === 'red';
+  return { ids: [record.id], allDown: isUnhealthy && ordered?.isForRedHost === true };
 }
 
-export function fullGroup({ fleet, group, ignored }: GroupCase): Block | undefined {
-  return fullBlock(fleet, groupBudget(group), ignored);
+export function fullGroup({ fleet, group, ignored }: GroupContext): Block | undefined {
+  return limitWaitReason(fleet, groupBudget(group), ignored);
 }
 
-export function fullZone({ fleet, zone, ignored }: ZoneCase): Block | undefined {
-  return fullBlock(fleet, zoneBudget(fleet, zone), ignored);
+export function fullZone({ fleet, zone, ignored }: ZoneContext): Block | undefined {
+  return limitWaitReason(fleet, zoneBudget(fleet, zone), ignored);
 }
 
-export function fullFleet({ fleet, ignored }: FleetCase): Block | undefined {
-  return fullBlock(fleet, fleetBudget(fleet), ignored);
+export function fullFleet({ fleet, ignored }: FleetContext): Block | undefined {
+  return limitWaitReason(fleet, fleetBudget(fleet), ignored);
 }
 
 const namedMax = 3;
 
-function fullBlock(
+function limitWaitReason(
   fleet: FleetState,
-  budget: Budget | undefined,
-  ignored?: Ignored,
+  budget: SlotBudget | undefined,
+  ignored?: IgnoredHosts,
 ): Block | undefined {
   if (budget === undefined) return undefined;
   const { kind, what, usage, limit, writeOff } = budget;
@@ -92,7 +92,7 @@ function fullBlock(
   return { kind, message, ...(isLasting ? { isLasting } : {}) };
 }
 
-function downText({ hosts }: FleetState, { usage }: Budget, ignored?: Ignored): string {
+function downText({ hosts }: FleetState, { usage }: SlotBudget, ignored?: IgnoredHosts): string {
   const count = usage.count('lost', ignored);
   if (count > namedMax) return `${count} hosts are down`;
   const down = usage.entries('lost', ignored).flatMap(([id]) => hosts.get(id) ?? []);
@@ -103,7 +103,7 @@ function downText({ hosts }: FleetState, { usage }: Budget, ignored?: Ignored): 
  * Returns the first budget that would be exhausted if the hosts rerunning their checks turned out
  * to be down.
  */
-export function budgetInDoubt(budgets: readonly Budget[], ignored: Ignored): Budget | undefined {
+export function budgetAtRisk(budgets: readonly SlotBudget[], ignored: IgnoredHosts): SlotBudget | undefined {
   return budgets.find(({ usage, limit, writeOff }) => {
     const asked = usage.count('asked', ignored);
     return asked > 0 && usage.isFull(limit, writeOff - asked, ignored);
@@ -111,7 +111,7 @@ export function budgetInDoubt(budgets: readonly Budget[], ignored: Ignored): Bud
 }
 
 /** `web-2 has not yet rerun its checks` */
-export function doubtText({ usage }: Budget, ignored: Ignored): string {
+export function pendingRerunsText({ usage }: SlotBudget, ignored: IgnoredHosts): string {
   const asked = usage.entries('asked', ignored);
   const who = asked.length > namedMax ? `${asked.length} hosts` : namesText(asked);
   return `${who} ${asked.length === 1 ? 'has not yet rerun its' : 'have not yet rerun their'} checks`;
@@ -124,9 +124,9 @@ function namesText(hosts: readonly (readonly [id: string, name: string])[]): str
     .join(', ');
 }
 
-export function raisedGroup({ group, now }: GroupCase): Block | undefined {
+export function raisedGroupLimit({ group, now }: GroupContext): Block | undefined {
   const { title, policy, name, holders, usage } = group;
-  return raisedBlock(title, policy?.past, {
+  return raisedLimitReason(title, policy?.past, {
     now,
     cure: `lockstep reboot groups set ${name} --yes`,
     holders: () => holders.values(),
@@ -135,28 +135,28 @@ export function raisedGroup({ group, now }: GroupCase): Block | undefined {
   });
 }
 
-export function raisedZone(what: ZoneCase): Block | undefined {
+export function raisedZoneLimit(what: ZoneContext): Block | undefined {
   const { fleet, zone, now } = what;
   const usage = zone === undefined ? undefined : fleet.zones.get(zone);
   if (usage === undefined || fullZone(what) !== undefined) return undefined;
-  return raisedBlock(`zone ${JSON.stringify(zone)}`, fleet.policy.past, {
+  return raisedLimitReason(`zone ${JSON.stringify(zone)}`, fleet.policy.past, {
     now,
-    cure: raisedFleetCure,
+    cure: raisedFleetRemedy,
     holders: () => fleet.holders.filter(({ record }) => record.zone === zone),
     wasFull: ({ zoneLimit }) => usage.isFull(zoneLimit, 0),
   });
 }
 
-export function raisedFleet({ fleet, now }: FleetCase): Block | undefined {
-  return raisedBlock('the fleet', fleet.policy.past, {
+export function raisedFleetLimit({ fleet, now }: FleetContext): Block | undefined {
+  return raisedLimitReason('the fleet', fleet.policy.past, {
     now,
-    cure: raisedFleetCure,
+    cure: raisedFleetRemedy,
     holders: () => fleet.holders,
     wasFull: (past) => fleet.usage.isFull(past.limit, past.writeOff ?? 0),
   });
 }
 
-const raisedFleetCure = 'lockstep reboot fleet set --yes';
+const raisedFleetRemedy = 'lockstep reboot fleet set --yes';
 
 interface RaisedScope {
   readonly now: number;
@@ -170,7 +170,7 @@ interface RaisedScope {
 /**
  * After a limit increase, lets one extra host proceed and holds back the rest for a few minutes.
  */
-function raisedBlock(
+function raisedLimitReason(
   what: string,
   past: PastLimits | undefined,
   { now, cure, holders, wasFull }: RaisedScope,

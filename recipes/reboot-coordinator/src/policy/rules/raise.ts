@@ -1,7 +1,7 @@
 /** Detects policy changes that let more hosts go down than before. */
 import type { Fleet } from '../fleet.ts';
 import type { Limit, PastLimits } from '../records/settings.ts';
-import type { Usage } from '../usage.ts';
+import type { SlotUsage } from '../usage.ts';
 
 export type Limits = Pick<PastLimits, 'limit' | 'zoneLimit' | 'writeOff'>;
 
@@ -9,7 +9,7 @@ export type Limits = Pick<PastLimits, 'limit' | 'zoneLimit' | 'writeOff'>;
  * A policy change that allows more hosts in a group, a zone or the fleet to be down at the same
  * time.
  */
-export interface Raise {
+export interface LimitIncrease {
   /** For example, `group "db"`. */
   readonly what: string;
   readonly hosts: number;
@@ -24,9 +24,9 @@ export interface Raise {
   readonly isByMany: boolean;
 }
 
-interface Scope {
+interface LimitScope {
   readonly what: string;
-  readonly usage: Usage;
+  readonly usage: SlotUsage;
   readonly limitOf: (limits: Limits) => Limit | undefined;
   readonly writeOffOf: (limits: Limits) => number | undefined;
 }
@@ -35,7 +35,7 @@ interface Scope {
  * Returns how many hosts may be down at the same time. @param unlimited the result if there is no
  * limit.
  */
-export function downMax(usage: Usage, { limit, writeOff = 0 }: Limits, unlimited: number): number {
+export function downMax(usage: SlotUsage, { limit, writeOff = 0 }: Limits, unlimited: number): number {
   return limit === undefined ? unlimited : usage.slots(limit) + writeOff;
 }
 
@@ -44,12 +44,12 @@ export function downMax(usage: Usage, { limit, writeOff = 0 }: Limits, unlimited
  * @param group undefined for the limits of the fleet.
  * @param before undefined for a group that was not declared, of which no host could go down.
  */
-export function raisesBetween(
+export function limitIncreases(
   fleet: Fleet,
   group: string | undefined,
   before: Limits | undefined,
   after: Limits,
-): Raise[] {
+): LimitIncrease[] {
   return scopesOf(fleet, group).flatMap(({ what, usage, limitOf, writeOffOf }) => {
     const { hosts } = usage;
     // A group without a limit is not declared.
@@ -65,7 +65,7 @@ export function raisesBetween(
   });
 }
 
-function scopesOf(fleet: Fleet, group: string | undefined): Scope[] {
+function scopesOf(fleet: Fleet, group: string | undefined): LimitScope[] {
   const limitOf = ({ limit }: Limits): Limit | undefined => limit;
   const writeOffOf = ({ writeOff }: Limits): number | undefined => writeOff;
   if (group !== undefined) {

@@ -1,15 +1,15 @@
 /** Reevaluates the rules for a host that holds a slot, between the grant and the reboot command. */
 
 import type { Fleet } from '../fleet.ts';
-import { type FleetHost, isAsked } from '../fleet-host.ts';
-import { isHolding } from '../records/phases.ts';
+import { type FleetHost, isRerunRequested } from '../fleet-host.ts';
+import { holdsSlot } from '../records/phases.ts';
 import type { Verdict } from '../records/records.ts';
-import type { Ignored } from '../usage.ts';
+import type { IgnoredHosts } from '../usage.ts';
 import type { Circumstances } from './circumstances.ts';
-import { budgetInDoubt, budgetsOf, doubtText, ignoredBy } from './limit-blocks.ts';
-import { blocksOf } from './rules.ts';
+import { budgetAtRisk, budgetsOf, pendingRerunsText, ignoredBy } from './limit-blocks.ts';
+import { waitReasonsOf } from './rules.ts';
 
-export interface Evidence {
+export interface RecheckInput {
   /** Why conditions are not met after the drain. */
   readonly unmet: readonly string[];
   /** Whether the deadline for other hosts to rerun their checks has passed. */
@@ -17,9 +17,9 @@ export interface Evidence {
 }
 
 /** Bounded because each of these hosts is asked to rerun its checks. */
-const redMax = 100;
+const unhealthyMax = 100;
 /** A failure that recurs later than this may come from a nightly job rather than the drain. */
-const excuseMs = 3_600_000;
+const suspectsValidMs = 3_600_000;
 
 /**
  * Returns the recheck result, or undefined while it depends on hosts that haven't responded.
@@ -30,33 +30,33 @@ const excuseMs = 3_600_000;
  * cause and they are ignored. A condition must fail in exactly the same way, because one that
  * covers all alerts may now be failing for another alert too.
  */
-export function verdictOn(
+export function recheckAfterDrain(
   fleet: Fleet,
   host: FleetHost,
   what: Circumstances,
-  { unmet, isLate }: Evidence,
+  { unmet, isLate }: RecheckInput,
 ): Verdict | undefined {
   const { record } = host;
-  const red = turnedRed(fleet, host);
-  const amongDown = red.filter((one) => isAllDown(fleet, one));
+  const unhealthy = newlyUnhealthy(fleet, host);
+  const amongDown = unhealthy.filter((one) => isGroupDown(fleet, one));
   const suspects = [...new Set([...amongDown.map(groupText), ...unmet])];
-  const isExcused = (suspect: string): boolean => excusesOf(host).includes(suspect);
+  const isExcused = (suspect: string): boolean => previousSuspects(host).includes(suspect);
   // A machine may have died since it became unhealthy.
-  const excused = amongDown.filter((one) => isExcused(groupText(one)) && !owesAnswer(one));
+  const excused = amongDown.filter((one) => isExcused(groupText(one)) && !isRerunPending(one));
   const ignored = { ...ignoredBy(host), ids: [host, ...excused].map((one) => one.record.id) };
   const budgets = budgetsOf(fleet, record);
   const reasons = [
     ...reasonsAgainst(fleet, host, what, ignored),
     ...unmet.filter((why) => !isExcused(why)).map((why) => `a condition is not met: ${why}`),
   ];
-  const doubt = budgetInDoubt(budgets, ignored);
-  if (reasons.length === 0 && doubt === undefined)
+  const atRisk = budgetAtRisk(budgets, ignored);
+  if (reasons.length === 0 && atRisk === undefined)
     return suspects.length === 0 ? { at: what.now } : { at: what.now, suspects };
   // Even a rejection waits for the responses, so that it lists all suspects.
-  const isAwaited = red.some(owesAnswer) || budgets.some(({ usage }) => usage.count('asked') > 0);
+  const isAwaited = unhealthy.some(isRerunPending) || budgets.some(({ usage }) => usage.count('asked') > 0);
   if (isAwaited && !isLate) return undefined;
-  if (reasons.length === 0 && doubt !== undefined) reasons.push(doubtText(doubt, ignored));
-  return { at: what.now, whyNot: joined(reasons), suspects };
+  if (reasons.length === 0 && atRisk !== undefined) reasons.push(pendingRerunsText(atRisk, ignored));
+  return { at: what.now, whyNot: joinReasons(reasons), suspects };
 }
 
 /**
@@ -64,61 +64,61 @@ export function verdictOn(
  * that are down don't count against a host whose own checks are failing: it couldn't serve in their
  * place, and only {@link recheckAfterDrain} can tell whether its drain is the cause.
  */
-export function callOffOf(fleet: Fleet, host: FleetHost, what: Circumstances): Verdict | undefined {
+export function recheckDuringDrain(fleet: Fleet, host: FleetHost, what: Circumstances): Verdict | undefined {
   const { phase } = host;
   if (!('wait' in phase) || phase.wait === undefined) return undefined;
   const own = ignoredBy(host);
   const ignored = phase.wait.isRed === true ? { ...own, allDown: true } : own;
   const reasons = reasonsAgainst(fleet, host, what, ignored);
-  return reasons.length === 0 ? undefined : { at: what.now, whyNot: joined(reasons) };
+  return reasons.length === 0 ? undefined : { at: what.now, whyNot: joinReasons(reasons) };
 }
 
 function reasonsAgainst(
   fleet: Fleet,
   host: FleetHost,
   what: Circumstances,
-  ignored: Ignored,
+  ignored: IgnoredHosts,
 ): string[] {
   const group = fleet.group(host.record.group);
   // The agent checks the store's members directly.
   const known = { ...what, memberFault: undefined };
-  const blocks = blocksOf(
+  const waitReasons = waitReasonsOf(
     { ...known, fleet, group, host, ignored, canaryResults: new Map() },
     'verdict',
   );
-  return blocks.map(({ message }) => message);
+  return waitReasons.map(({ message }) => message);
 }
 
-function joined(reasons: readonly string[]): string {
+function joinReasons(reasons: readonly string[]): string {
   return reasons.join('; ').slice(0, 1_000);
 }
 
-function excusesOf({ phase }: FleetHost): readonly string[] {
-  if (!isHolding(phase)) return [];
+function previousSuspects({ phase }: FleetHost): readonly string[] {
+  if (!holdsSlot(phase)) return [];
   const { notBefore = 0, suspects = [] } = phase.request;
-  return phase.slot.at < notBefore + excuseMs ? suspects : [];
+  return phase.slot.at < notBefore + suspectsValidMs ? suspects : [];
 }
 
 /**
  * Returns the hosts that have become unhealthy since the grant, if the drained host is unhealthy
  * too.
  */
-export function turnedRed(fleet: Fleet, { phase }: FleetHost): FleetHost[] {
+export function newlyUnhealthy(fleet: Fleet, { phase }: FleetHost): FleetHost[] {
   if (phase.kind !== 'drained' || !phase.drain.isRed) return [];
   const grantedAt = phase.slot.at;
   return fleet.usage
     .entries('lost')
     .flatMap(([id]) => fleet.hosts.get(id) ?? [])
-    .filter((other) => other.alive !== undefined && !isHolding(other.phase))
+    .filter((other) => other.alive !== undefined && !holdsSlot(other.phase))
     .filter(({ health }) => health.kind === 'red' && (health.since ?? grantedAt) >= grantedAt)
-    .slice(0, redMax);
+    .slice(0, unhealthyMax);
 }
 
 /**
  * A cluster-wide check fails on every host in a group. A lone failure is more likely due to the
  * extra load.
  */
-function isAllDown(fleet: Fleet, { record }: FleetHost): boolean {
+function isGroupDown(fleet: Fleet, { record }: FleetHost): boolean {
   const { usage } = fleet.group(record.group);
   return usage.count('up') + usage.count('asked') === 0;
 }
@@ -128,6 +128,6 @@ function groupText({ record }: FleetHost): string {
 }
 
 /** Agents before 1.1 don't respond while unhealthy, and don't record `since` either. */
-function owesAnswer({ health, alive }: FleetHost): boolean {
-  return health.kind === 'red' && health.since !== undefined && isAsked(health, alive?.session);
+function isRerunPending({ health, alive }: FleetHost): boolean {
+  return health.kind === 'red' && health.since !== undefined && isRerunRequested(health, alive?.session);
 }

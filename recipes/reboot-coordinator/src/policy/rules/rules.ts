@@ -5,9 +5,9 @@
 
 import { ignoresWindows } from '../fleet-host.ts';
 import { lastServer } from './backends.ts';
-import { type Block, isOfWindows } from './block.ts';
-import { canaryBlock } from './canary.ts';
-import type { FleetCase, GroupCase, HostCase, OwnCase, ZoneCase } from './cases.ts';
+import { type Block, isWindowReason } from './block.ts';
+import { canaryWaitReason } from './canary.ts';
+import type { FleetContext, GroupContext, HostContext, HostOnlyContext, ZoneContext } from './cases.ts';
 import * as group from './group-blocks.ts';
 import * as host from './host-blocks.ts';
 import * as limits from './limit-blocks.ts';
@@ -29,21 +29,21 @@ const both: readonly Stage[] = ['grant', 'verdict'];
  * the first one.
  */
 const rules: {
-  readonly own: readonly Rule<OwnCase>[];
-  readonly group: readonly Rule<GroupCase>[];
-  readonly zone: readonly Rule<ZoneCase>[];
-  readonly neighbours: readonly Rule<HostCase>[];
-  readonly fleet: readonly Rule<FleetCase>[];
+  readonly own: readonly Rule<HostOnlyContext>[];
+  readonly group: readonly Rule<GroupContext>[];
+  readonly zone: readonly Rule<ZoneContext>[];
+  readonly neighbours: readonly Rule<HostContext>[];
+  readonly fleet: readonly Rule<FleetContext>[];
 } = {
   own: [
     { stages: both, find: host.paused },
     { stages: grant, find: host.quarantined },
-    { stages: both, find: host.stoppedTarget },
-    { stages: both, find: host.stoppedPackages },
+    { stages: both, find: host.blockedTarget },
+    { stages: both, find: host.blockedPackages },
     { stages: both, find: host.unknownTarget },
     { stages: grant, find: host.disconnected },
-    { stages: grant, find: host.unproven },
-    { stages: grant, find: host.red },
+    { stages: grant, find: host.soaking },
+    { stages: grant, find: host.unhealthy },
     { stages: grant, find: host.obstacle },
     { stages: grant, find: host.retryPause },
   ],
@@ -55,70 +55,70 @@ const rules: {
     { stages: both, find: group.openBreaker },
     { stages: grant, find: group.gap },
     { stages: both, find: limits.fullGroup },
-    { stages: grant, find: limits.raisedGroup },
-    { stages: grant, find: group.drainUnderWay },
+    { stages: grant, find: limits.raisedGroupLimit },
+    { stages: grant, find: group.drainInProgress },
     // The coordinator reruns the conditions for the recheck.
     { stages: grant, find: group.unmetCondition },
   ],
   zone: [
     { stages: both, find: limits.fullZone },
-    { stages: grant, find: limits.raisedZone },
+    { stages: grant, find: limits.raisedZoneLimit },
   ],
   neighbours: [
     { stages: both, find: host.storeMember },
     { stages: both, find: lastServer },
-    { stages: both, find: canaryBlock },
+    { stages: both, find: canaryWaitReason },
     { stages: grant, find: host.lastOfGroup },
   ],
   fleet: [
     { stages: both, find: group.unreadableRecords },
     { stages: both, find: group.pausedFleet },
     { stages: both, find: limits.fullFleet },
-    { stages: grant, find: limits.raisedFleet },
+    { stages: grant, find: limits.raisedFleetLimit },
     { stages: grant, find: group.gapOfFleet },
     { stages: grant, find: group.unmetConditionOfFleet },
   ],
 };
 
-function applying<Case>(some: readonly Rule<Case>[]): (what: Case, stage?: Stage) => Block[] {
+function evaluatorFor<Case>(some: readonly Rule<Case>[]): (what: Case, stage?: Stage) => Block[] {
   return (what, stage = 'grant') => {
-    const blocks: Block[] = [];
+    const reasons: Block[] = [];
     for (const { stages, find } of some) {
       const found = stages.includes(stage) ? find(what) : undefined;
-      if (found !== undefined) blocks.push(...('kind' in found ? [found] : found));
+      if (found !== undefined) reasons.push(...('kind' in found ? [found] : found));
     }
-    return blocks;
+    return reasons;
   };
 }
 
-export const ownBlocks = applying(rules.own);
-export const groupBlocks = applying(rules.group);
-export const zoneBlocks = applying(rules.zone);
-export const neighbourBlocks = applying(rules.neighbours);
-export const fleetBlocks = applying(rules.fleet);
+export const ownWaitReasons = evaluatorFor(rules.own);
+export const groupWaitReasons = evaluatorFor(rules.group);
+export const zoneWaitReasons = evaluatorFor(rules.zone);
+export const neighborWaitReasons = evaluatorFor(rules.neighbours);
+export const fleetWaitReasons = evaluatorFor(rules.fleet);
 
 /** The group's and the fleet's wait reasons, which many hosts share. */
-export interface SharedBlocks {
+export interface SharedWaitReasons {
   readonly group: readonly Block[];
   readonly fleet: readonly Block[];
 }
 
-export function sharedBlocks(what: GroupCase, stage?: Stage): SharedBlocks {
-  return { group: groupBlocks(what, stage), fleet: fleetBlocks(what, stage) };
+export function sharedWaitReasons(what: GroupContext, stage?: Stage): SharedWaitReasons {
+  return { group: groupWaitReasons(what, stage), fleet: fleetWaitReasons(what, stage) };
 }
 
 /** Returns every reason why the host may not reboot. */
-export function blocksOf(
-  what: HostCase,
+export function waitReasonsOf(
+  what: HostContext,
   stage: Stage,
-  shared: SharedBlocks = sharedBlocks(what, stage),
+  shared: SharedWaitReasons = sharedWaitReasons(what, stage),
 ): Block[] {
-  const passesWindows = ignoresWindows(what.host, what.now);
+  const skipsWindows = ignoresWindows(what.host, what.now);
   return [
-    ...ownBlocks(what, stage),
-    ...shared.group.filter((block) => !passesWindows || !isOfWindows(block)),
-    ...zoneBlocks({ ...what, zone: what.host.record.zone }, stage),
-    ...neighbourBlocks(what, stage),
+    ...ownWaitReasons(what, stage),
+    ...shared.group.filter((reason) => !skipsWindows || !isWindowReason(reason)),
+    ...zoneWaitReasons({ ...what, zone: what.host.record.zone }, stage),
+    ...neighborWaitReasons(what, stage),
     ...shared.fleet,
   ];
 }

@@ -1,12 +1,12 @@
 /** Decides whether something that happened to a host is evidence against an update, and against which one. */
 import { kernelsAmong, packagesText, updateName } from '../records/packages.ts';
-import { isHolding, isPastReboot, type RegisteredHost, slotOf } from '../records/phases.ts';
+import { holdsSlot, isPastReboot, type RegisteredHost, slotOf } from '../records/phases.ts';
 import { policyDefaults } from '../records/settings.ts';
 import { isOlder } from './healthy-time.ts';
 import type { Step } from './step.ts';
 
 /** The host's agent has registered, possibly after a reboot. */
-export interface Started {
+export interface StartEvent {
   readonly kind: 'started';
   readonly booted: string | undefined;
   /** `manual`: the host was shut down gracefully, or an operator has requested its reboot. */
@@ -16,7 +16,7 @@ export interface Started {
 }
 
 export type HostEvent =
-  | Started
+  | StartEvent
   /** The host failed while holding its slot. `trial-failed`: a new kernel failed its trial boot. */
   | { readonly kind: 'slot-failed' | 'trial-failed'; readonly reason: string }
   /** The checks of a host without a slot have failed for too long. */
@@ -49,28 +49,28 @@ export function blame(
 function failureFor(host: RegisteredHost, event: HostEvent, at: number): Blame {
   switch (event.kind) {
     case 'started':
-      return afterStart(host, event, at);
+      return blameStart(host, event, at);
     case 'slot-failed':
-      return inSlot(host, event.reason, at);
+      return blameSlot(host, event.reason, at);
     case 'trial-failed': {
-      const failure = inSlot(host, event.reason, at, 'kernel');
+      const failure = blameSlot(host, event.reason, at, 'kernel');
       return failure && { ...failure, isFallback: true };
     }
     case 'unhealthy':
-      return whileUnhealthy(host, event.reason, at);
+      return blameUnhealthy(host, event.reason, at);
     case 'released':
-      return afterRelease(host, event.isAlive, at);
+      return blameRelease(host, event.isAlive, at);
     case 'removed':
-      return afterRelease(host, event.isAlive, at) ?? afterRemoval(host, event.isAlive, at);
+      return blameRelease(host, event.isAlive, at) ?? blameRemoval(host, event.isAlive, at);
     case 'downgraded':
-      return afterDowngrade(host, event.packages, at);
+      return blameDowngrade(host, event.packages, at);
   }
 }
 
 /** Blames what the slot changed: a new kernel if one was booted, and the installed packages. */
-function inSlot(host: RegisteredHost, reason: string, at: number, only?: 'kernel'): Blame {
+function blameSlot(host: RegisteredHost, reason: string, at: number, only?: 'kernel'): Blame {
   const { phase } = host;
-  if (!isHolding(phase) || phase.slot.wasRed === true) return undefined;
+  if (!holdsSlot(phase) || phase.slot.wasRed === true) return undefined;
   const { id, installed, version: before } = phase.slot;
   const booted = bootedVersion(host);
   // A requested reboot into the same version brings no update that could be at fault.
@@ -87,12 +87,12 @@ function inSlot(host: RegisteredHost, reason: string, at: number, only?: 'kernel
 /** Returns the version that the host has booted or tried to boot with its slot, if known. */
 function bootedVersion({ phase, version }: RegisteredHost): string | undefined {
   // Failing on the previous kernel as well says nothing more about the new one.
-  if (!isHolding(phase) || phase.kind === 'fallingBack') return undefined;
+  if (!holdsSlot(phase) || phase.kind === 'fallingBack') return undefined;
   if (isPastReboot(phase)) return phase.request.target ?? version;
   return phase.kind === 'rebooting' ? phase.request.target : undefined;
 }
 
-function whileUnhealthy({ id, trying }: RegisteredHost, reason: string, at: number): Blame {
+function blameUnhealthy({ id, trying }: RegisteredHost, reason: string, at: number): Blame {
   if (trying?.redSince === undefined) return undefined;
   return { id: `red-${trying.redSince}-${id}`, at, reason, ...updateOf(trying) };
 }
@@ -101,22 +101,22 @@ function updateOf({ version, packages, isNewKernel }: Update): Update {
   return { version, packages, isNewKernel };
 }
 
-function afterRelease(host: RegisteredHost, isAlive: boolean, at: number): Blame {
+function blameRelease(host: RegisteredHost, isAlive: boolean, at: number): Blame {
   const { id, name = id, via, phase, health } = host;
   // A host with a failure has already been counted.
   if (via !== 'agent' || 'failure' in phase) return undefined;
-  const isRed = phase.kind === 'verifying' && health.kind === 'red' && health.cause === 'check';
-  if (isAlive && !isRed) return undefined;
-  const failure = inSlot(host, `${name} was written off before it recovered`, at);
+  const isFailing = phase.kind === 'verifying' && health.kind === 'red' && health.cause === 'check';
+  if (isAlive && !isFailing) return undefined;
+  const failure = blameSlot(host, `${name} was written off before it recovered`, at);
   return failure?.version === undefined ? undefined : failure;
 }
 
 /** Without this failure, the next host would become the canary for the same update. */
-function afterRemoval(host: RegisteredHost, isAlive: boolean, at: number): Blame {
+function blameRemoval(host: RegisteredHost, isAlive: boolean, at: number): Blame {
   const { id, name = id, trying, stoppedAt } = host;
   if (trying === undefined || isSlotBlamed(host)) return undefined;
   const unhealthy = `${name} left the fleet while unhealthy during its canary period`;
-  if (trying.redSince !== undefined) return whileUnhealthy(host, unhealthy, at);
+  if (trying.redSince !== undefined) return blameUnhealthy(host, unhealthy, at);
   // An agent that shut down gracefully was not killed by the update.
   const isSilent = !isAlive && stoppedAt === undefined;
   if (!isSilent && trying.isSuspect !== true) return undefined;
@@ -127,17 +127,17 @@ function afterRemoval(host: RegisteredHost, isAlive: boolean, at: number): Blame
 
 /** Returns whether the failure of the host's current slot has already been blamed on an update. */
 export function isSlotBlamed({ phase }: RegisteredHost): boolean {
-  return isHolding(phase) && 'failure' in phase && phase.failure.version !== undefined;
+  return holdsSlot(phase) && 'failure' in phase && phase.failure.version !== undefined;
 }
 
-function afterDowngrade({ id }: RegisteredHost, packages: readonly string[], at: number): Blame {
+function blameDowngrade({ id }: RegisteredHost, packages: readonly string[], at: number): Blame {
   if (packages.length === 0) return undefined;
   const reason = `it was rolled back from ${packagesText(packages)}`;
   const version = updateName(packages);
   return { id: `rollback-${at}-${id}`, at, reason, version, packages, isFallback: true };
 }
 
-function afterStart(host: RegisteredHost, event: Started, at: number): Blame {
+function blameStart(host: RegisteredHost, event: StartEvent, at: number): Blame {
   const { id, version, phase, earlier = [] } = host;
   const { booted, reboot, trialBoot } = event;
   const slot = slotOf(phase);

@@ -3,9 +3,9 @@
  * `canaryForMs`. During that time, a persistently failing check is blamed on the update.
  */
 import { packagesMax, updateName } from '../records/packages.ts';
-import type { Holding, RegisteredHost } from '../records/phases.ts';
+import type { SlotPhase, RegisteredHost } from '../records/phases.ts';
 import { blame, recentUpdate } from './blame.ts';
-import { isOlder, withTimeLost } from './healthy-time.ts';
+import { isOlder, withHealthyTimeReset } from './healthy-time.ts';
 import type { Step } from './step.ts';
 
 export interface NewBoot {
@@ -22,7 +22,7 @@ export interface NewBoot {
  */
 export function withCanaryPeriod(
   host: RegisteredHost,
-  { slot, request }: Holding,
+  { slot, request }: SlotPhase,
   { version: running, bootId, canaryForMs: forMs }: NewBoot,
 ): RegisteredHost {
   const earlier = host.trying;
@@ -68,7 +68,7 @@ export function withProbation(host: RegisteredHost, at: number): RegisteredHost 
  * Records when the checks started failing during the canary period; undefined if they pass or no
  * update is to blame.
  */
-export function withRedSince(host: RegisteredHost, redSince: number | undefined): RegisteredHost {
+export function withFailingSince(host: RegisteredHost, redSince: number | undefined): RegisteredHost {
   const { trying } = host;
   return trying === undefined ? host : { ...host, trying: { ...trying, redSince } };
 }
@@ -91,25 +91,25 @@ export interface CanaryCheck {
  * Returns the step to write if a canary has passed or failed its period, or its checks have started
  * or stopped failing.
  */
-export function canaryChecked(host: RegisteredHost, check: CanaryCheck): Step | undefined {
+export function applyCanaryCheck(host: RegisteredHost, check: CanaryCheck): Step | undefined {
   const { at, session, fault, verifyWithinMs } = check;
   const { trying, services, health } = host;
   const redSince = trying?.redSince;
   if (fault === undefined) {
-    if (redSince !== undefined) return { host: withRedSince(host, undefined) };
-    const isProven = health.kind === 'green' && health.session === session;
-    const isOver = trying ? at >= greenSinceUpdate(host) + trying.forMs : services !== undefined;
-    if (!isProven || !isOver) return undefined;
+    if (redSince !== undefined) return { host: withFailingSince(host, undefined) };
+    const isHealthy = health.kind === 'green' && health.session === session;
+    const isOver = trying ? at >= healthySinceUpdate(host) + trying.forMs : services !== undefined;
+    if (!isHealthy || !isOver) return undefined;
     return { host: { ...host, trying: undefined, services: undefined } };
   }
   // A single failed check doesn't make the host unhealthy.
   if (health.kind !== 'red' || trying === undefined) return undefined;
-  if (redSince === undefined) return { host: withRedSince(host, at) };
+  if (redSince === undefined) return { host: withFailingSince(host, at) };
   if (at < redSince + verifyWithinMs) return undefined;
   const reason = `its checks kept failing during its canary period: ${fault}`;
   const failure = blame(host, { kind: 'unhealthy', reason }, { at });
   return {
-    host: { ...withTimeLost(host, at), trying: undefined },
+    host: { ...withHealthyTimeReset(host, at), trying: undefined },
     kind: 'failed',
     reason,
     failure,
@@ -117,6 +117,6 @@ export function canaryChecked(host: RegisteredHost, check: CanaryCheck): Step | 
 }
 
 /** Returns when the host's healthy time on its latest update began. */
-function greenSinceUpdate({ running, updatedAt, installed }: RegisteredHost): number {
+function healthySinceUpdate({ running, updatedAt, installed }: RegisteredHost): number {
   return Math.max(running?.since ?? 0, updatedAt ?? 0, installed?.at ?? 0);
 }

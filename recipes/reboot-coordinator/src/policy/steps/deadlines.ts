@@ -1,13 +1,13 @@
 import type { Fleet } from '../fleet.ts';
 import type { FleetGroup } from '../fleet-group.ts';
-import { type FleetHost, isLeftOut } from '../fleet-host.ts';
+import { type FleetHost, isOutOfRotation } from '../fleet-host.ts';
 import { type OverdueStep, type RegisteredHost, slotOf, stateOf } from '../records/phases.ts';
 import { policyDefaults } from '../records/settings.ts';
 import { decodeHost } from '../records/stored-host.ts';
-import { givenBack, overdue } from './slots.ts';
+import { returnSlot, markOverdue } from './slots.ts';
 import type { Step } from './step.ts';
 
-export interface Due {
+export interface ExpiredSlot {
   readonly host: FleetHost;
   readonly step: Step;
 }
@@ -17,17 +17,17 @@ export interface Due {
  * host that is not back in time becomes overdue but keeps its slot until it is back in service or an operator releases
  * it.
  */
-export function dueOf(
+export function expiredSlots(
   fleet: Fleet,
   now: number,
-): { readonly now: readonly Due[]; readonly next: number | undefined } {
-  const due: Due[] = [];
+): { readonly now: readonly ExpiredSlot[]; readonly next: number | undefined } {
+  const due: ExpiredSlot[] = [];
   let next: number | undefined;
   for (const group of fleet.groups.values()) {
     for (const host of group.holders.values()) {
       const at = deadlineOf(host, group);
       if (at === undefined) continue;
-      if (now > at) due.push({ host, step: stepOf(fleet, host, now) });
+      if (now > at) due.push({ host, step: expiryStepOf(fleet, host, now) });
       else next = Math.min(next ?? at + 1, at + 1);
     }
   }
@@ -51,20 +51,20 @@ function timedStepOf({ phase }: FleetHost): OverdueStep | undefined {
   return state === 'draining' || state === 'rebooting' || state === 'verifying' ? state : undefined;
 }
 
-function stepOf(fleet: Fleet, host: FleetHost, now: number): Step {
+function expiryStepOf(fleet: Fleet, host: FleetHost, now: number): Step {
   const [late, step] = [decodeHost(host.record), timedStepOf(host)];
-  if (step === undefined) return unused(late, now);
-  const waitsForBalancer = step === 'verifying' && host.alive !== undefined && isLeftOut(host);
+  if (step === undefined) return expireUnusedSlot(late, now);
+  const waitsForBalancer = step === 'verifying' && host.alive !== undefined && isOutOfRotation(host);
   // A slow installation may still succeed. An agent that cannot read its records cannot finish.
   const isExcused =
     fleet.unreadable.size > 0 || host.phase.kind === 'installing' || waitsForBalancer;
   const blames = isExcused ? 'nothing' : 'update';
-  return overdue(late, step, { at: now, blames, isPaused: host.paused !== undefined });
+  return markOverdue(late, step, { at: now, blames, isPaused: host.paused !== undefined });
 }
 
 /** Gives back the slot of a host that didn't start draining in time. */
-export function unused(host: RegisteredHost, now: number): Step {
-  return givenBack(host, {
+export function expireUnusedSlot(host: RegisteredHost, now: number): Step {
+  return returnSlot(host, {
     grant: slotOf(host.phase)?.id ?? '',
     at: now,
     reason: 'it did not start draining in time',

@@ -2,19 +2,19 @@
 
 import {
   type Health,
-  isHolding,
-  type Proof,
-  proofOf,
-  type Red,
+  holdsSlot,
+  type SoakState,
+  soakStateOf,
+  type HealthFailure,
   type RegisteredHost,
 } from '../records/phases.ts';
-import { withRedSince } from './canary-period.ts';
+import { withFailingSince } from './canary-period.ts';
 import {
   isClockPaused,
   withClockPaused,
   withClockRestarted,
   withClockResumed,
-  withTimeLost,
+  withHealthyTimeReset,
 } from './healthy-time.ts';
 import type { Step } from './step.ts';
 
@@ -34,9 +34,9 @@ export interface CheckRun {
  * coordinator.
  * @param found undefined if the checks have passed for the soak period.
  */
-export function fit(
+export function recordHealth(
   host: RegisteredHost,
-  found: Red | undefined,
+  found: HealthFailure | undefined,
   { session, at, wasGreen = false }: CheckRun,
 ): Step {
   const { health } = host;
@@ -49,52 +49,52 @@ export function fit(
   const since = (health.kind === 'red' ? health.since : undefined) ?? at;
   // An outage that starts at the load balancer is routine work, even if the service restarts during it.
   const isRoutine = isClockPaused(host) || (found.cause !== 'check' && 'session' in health);
-  const next = isRoutine ? withClockPaused(host, at) : withTimeLost(host, at);
-  return { host: { ...next, health: red(found, since, unasked(health)) } };
+  const next = isRoutine ? withClockPaused(host, at) : withHealthyTimeReset(host, at);
+  return { host: { ...next, health: unhealthy(found, since, withoutRerunRequest(health)) } };
 }
 
 /** Records why a host with a slot isn't serving. Pass undefined if it is. */
-export function checked(host: RegisteredHost, found: Red | undefined): Step {
-  const proof = proofOf(host.health);
-  return { host: { ...host, health: found === undefined ? proof : red(found, undefined, proof) } };
+export function recordCheck(host: RegisteredHost, found: HealthFailure | undefined): Step {
+  const proof = soakStateOf(host.health);
+  return { host: { ...host, health: found === undefined ? proof : unhealthy(found, undefined, proof) } };
 }
 
 /** Like {@link recordCheck}, but a failure is blamed on the update. */
-export function checkedAfterUpdate(host: RegisteredHost, found: Red | undefined, at: number): Step {
-  const redSince = found?.cause === 'check' ? (host.trying?.redSince ?? at) : undefined;
-  return checked(withRedSince(host, redSince), found);
+export function recordUpdateCheck(host: RegisteredHost, found: HealthFailure | undefined, at: number): Step {
+  const failingSince = found?.cause === 'check' ? (host.trying?.redSince ?? at) : undefined;
+  return recordCheck(withFailingSince(host, failingSince), found);
 }
 
-function red({ cause, why }: Red, since: number | undefined, proof: Proof): Health {
+function unhealthy({ cause, why }: HealthFailure, since: number | undefined, proof: SoakState): Health {
   return { kind: 'red', cause, why: why.slice(0, 500) || 'red', since, proof };
 }
 
 /** Returns the host's soak state, dropping any pending rerun request. */
-export function unasked(health: Health): Proof {
-  const proof = proofOf(health);
+export function withoutRerunRequest(health: Health): SoakState {
+  const proof = soakStateOf(health);
   return proof.kind === 'asked' ? { kind: 'unproven' } : proof;
 }
 
 /** Replaces the host's soak state. An unhealthy host stays unhealthy. */
-export function withProof(host: RegisteredHost, proof: Proof): RegisteredHost {
+export function withSoakState(host: RegisteredHost, proof: SoakState): RegisteredHost {
   return { ...host, health: host.health.kind === 'red' ? { ...host.health, proof } : proof };
 }
 
 /**
  * Asks the agent to rerun its checks. Until it responds, no decision relies on the host being up.
  */
-export function asked(host: RegisteredHost, session: string): Step {
-  return { host: withProof(host, { kind: 'asked', session }) };
+export function requestRerun(host: RegisteredHost, session: string): Step {
+  return { host: withSoakState(host, { kind: 'asked', session }) };
 }
 
 /**
  * Records a drain that is missing from the record, for example because the host was decommissioned
  * in the meantime.
  */
-export function leftDrained(host: RegisteredHost): Step | undefined {
-  return isHolding(host.phase) ? undefined : { host: { ...host, isDrained: true } };
+export function markStillDrained(host: RegisteredHost): Step | undefined {
+  return holdsSlot(host.phase) ? undefined : { host: { ...host, isDrained: true } };
 }
 
-export function undrained({ isDrained: _, ...host }: RegisteredHost): Step {
+export function markUndrained({ isDrained: _, ...host }: RegisteredHost): Step {
   return { host };
 }

@@ -12,7 +12,7 @@ export function withClockRestarted(host: RegisteredHost, since: number): Registe
 }
 
 /** Also discards the healthy time that an older agent kept from previous boots of this version. */
-export function withTimeLost(host: RegisteredHost, at: number): RegisteredHost {
+export function withHealthyTimeReset(host: RegisteredHost, at: number): RegisteredHost {
   const earlier = host.earlier?.map((one) =>
     one.version === host.version ? { ...one, ms: 0 } : one,
   );

@@ -1,7 +1,7 @@
 import { PolicyError } from '../fault.ts';
 import type { RegisteredHost } from '../records/phases.ts';
 import type { RefusedMachine } from '../records/records.ts';
-import { cloneAdvice, cloneSilenceMs, type HostFacts, whyOther } from './registration.ts';
+import { cloneAdvice, cloneSilenceMs, type HostFacts, whyOtherMachine } from './registration.ts';
 import type { Step } from './step.ts';
 
 /**
@@ -29,12 +29,12 @@ export function replacementHint(id: string, option = ''): string {
 }
 
 /** Records a machine that `registerHost` has rejected. Returns undefined if it is already known. */
-export function refused(
+export function recordRefusal(
   host: RegisteredHost,
   { bootedAt, ...facts }: HostFacts,
   at: number,
 ): Step | undefined {
-  const why = whyOther(host, facts, bootedAt);
+  const why = whyOtherMachine(host, facts, bootedAt);
   const { bootId, credential, hardware } = facts;
   if (why === undefined || bootId === undefined) return undefined;
   const reason = `another machine with the same ID was rejected: ${why}; ${replacementHint(host.id)}`;
@@ -42,7 +42,7 @@ export function refused(
 }
 
 /** Records a machine whose agent runs at the same time as the agent of the host. */
-export function cloned(
+export function recordClone(
   host: RegisteredHost,
   {
     name,
@@ -62,7 +62,7 @@ function withRefused(
 ): Step | undefined {
   const { at, bootId, clone } = machine;
   const known = refusedMachines(host);
-  const same = known.find((one) => isSame(host, one, machine));
+  const same = known.find((one) => isSameMachine(host, one, machine));
   if (same !== undefined) {
     const isDue = clone !== undefined && at >= (same.clone?.seenAt ?? 0) + cloneSilenceMs / 3;
     if (same.bootId === bootId && !isDue) return undefined;
@@ -79,7 +79,7 @@ function withRefused(
 }
 
 /** A copy with the host's secret and hardware ID can only be told apart by its boot ID. */
-function isSame(host: RegisteredHost, one: RefusedMachine, other: RefusedMachine): boolean {
+function isSameMachine(host: RegisteredHost, one: RefusedMachine, other: RefusedMachine): boolean {
   if (one.credential !== other.credential || one.hardware !== other.hardware) return false;
   const isCopy = one.credential === host.credential && one.hardware === host.hardware;
   return !isCopy || one.bootId === other.bootId;
@@ -113,7 +113,7 @@ export function machineToConfirm(host: RegisteredHost, bootId: string | undefine
 }
 
 /** Makes a refused machine the host, which keeps its slot, its state and its place in the queue. */
-export function confirmed(
+export function confirmMachine(
   host: RegisteredHost,
   { at: _, why, clone: __, ...machine }: RefusedMachine,
   reason: string,

@@ -2,11 +2,11 @@
 
 import { PolicyError } from '../fault.ts';
 import type { Labels } from '../records/labels.ts';
-import { isHolding, type RegisteredHost, slotOf } from '../records/phases.ts';
+import { holdsSlot, type RegisteredHost, slotOf } from '../records/phases.ts';
 import type { HostRecord, RefusedMachine } from '../records/records.ts';
-import { blame, type EventContext, type Started } from './blame.ts';
+import { blame, type EventContext, type StartEvent } from './blame.ts';
 import { withProbation } from './canary-period.ts';
-import { withClockPaused, withClockRestarted, withTimeLost, withVersion } from './healthy-time.ts';
+import { withClockPaused, withClockRestarted, withHealthyTimeReset, withVersion } from './healthy-time.ts';
 import type { Step } from './step.ts';
 
 /** The properties that a host reports when it registers. */
@@ -27,7 +27,7 @@ export interface HostFacts {
 }
 
 /** What an agent knows about the circumstances of its start. */
-export interface StartContext extends Pick<EventContext, 'isPaused'>, Pick<Started, 'trialBoot'> {
+export interface StartContext extends Pick<EventContext, 'isPaused'>, Pick<StartEvent, 'trialBoot'> {
   /** Whether an operator has requested a reboot of the host. */
   readonly isRequested?: boolean | undefined;
   /** See `MachineFacts`. */
@@ -44,7 +44,7 @@ export const cloneAdvice =
  */
 export const cloneSilenceMs = 15 * 60_000;
 
-export function isLivingClone({ clone }: RefusedMachine, now: number): boolean {
+export function isActiveClone({ clone }: RefusedMachine, now: number): boolean {
   return clone !== undefined && now < clone.seenAt + cloneSilenceMs;
 }
 
@@ -55,7 +55,7 @@ const clockErrorMs = 5_000;
  * Registers the host or updates its properties. A host that holds a slot keeps its group and zone until the release, so
  * that the slot keeps counting against the limits under which it was granted.
  */
-export function registered(
+export function registerHost(
   host: RegisteredHost | undefined,
   { bootedAt, ...facts }: HostFacts,
   at: number,
@@ -65,7 +65,7 @@ export function registered(
     const phase = { kind: 'idle', since: at, lastFailure: undefined } as const;
     return { host: withClockRestarted({ ...facts, phase, health: { kind: 'unproven' } }, at) };
   }
-  const why = whyOther(host, facts, bootedAt);
+  const why = whyOtherMachine(host, facts, bootedAt);
   if (why !== undefined) {
     throw new PolicyError(
       `ID ${host.id} belongs to another machine: ${why}. If this machine is the ` +
@@ -76,9 +76,9 @@ export function registered(
   }
   const { zone, name, labels, member, refusedAt, refused, leftAt, stoppedAt, lostAt, ...kept } =
     host;
-  const placed = isHolding(host.phase) ? { group: host.group, zone } : facts;
+  const placed = holdsSlot(host.phase) ? { group: host.group, zone } : facts;
   const { bootId = host.bootId, version = host.version, hardware = host.hardware } = facts;
-  const clones = refused?.filter((one) => isLivingClone(one, at) && one.bootId !== bootId) ?? [];
+  const clones = refused?.filter((one) => isActiveClone(one, at) && one.bootId !== bootId) ?? [];
   const refusals = clones.length === 0 ? {} : { refused: clones, refusedAt: clones.at(-1)?.at };
   const next = {
     ...kept,
@@ -91,16 +91,16 @@ export function registered(
   };
   const hasRebooted = host.bootId !== undefined && bootId !== host.bootId;
   // The slot doesn't cover a second boot during the soak period.
-  const isPlanned = isHolding(host.phase) && !['granted', 'verifying'].includes(host.phase.kind);
-  const isOrderly =
+  const isPlanned = holdsSlot(host.phase) && !['granted', 'verifying'].includes(host.phase.kind);
+  const isGraceful =
     (wasStoppedCleanly === true || stoppedAt !== undefined) && version === host.version;
-  const unplanned = isRequested || isOrderly ? 'manual' : 'unexplained';
+  const unplanned = isRequested || isGraceful ? 'manual' : 'unexplained';
   const reboot = hasRebooted ? (isPlanned ? 'planned' : unplanned) : 'none';
   const event = { kind: 'started', booted: version, reboot, trialBoot } as const;
   const failure = blame(host, event, { at, isPaused });
   if (!hasRebooted || isPlanned) return { host: withVersion(next, version, at), failure };
-  const isResting = !isHolding(host.phase);
-  const back = isOrderly && isResting ? withProbation(next, at) : withTimeLost(next, at);
+  const hasNoSlot = !holdsSlot(host.phase);
+  const back = isGraceful && hasNoSlot ? withProbation(next, at) : withHealthyTimeReset(next, at);
   return {
     host: withVersion(back, version, at),
     kind: 'unplanned reboot',
@@ -113,7 +113,7 @@ export function registered(
  * Returns why a machine may be a clone of the host; undefined if it is the host. Without a slot, the hardware and the
  * boot do not matter, because no slot depends on the return of the host.
  */
-export function whyOther(
+export function whyOtherMachine(
   host: RegisteredHost,
   { bootId, hardware, credential }: HostFacts,
   bootedAt: number | undefined,
@@ -140,13 +140,13 @@ export function whyOther(
  * slot, which may be rebooting.
  * @param isLeaving whether the host is leaving the fleet permanently.
  */
-export function agentStopped(
+export function recordAgentStop(
   host: RegisteredHost,
   at: number,
   isLeaving: boolean,
 ): Step | undefined {
   const isTesting = (host.trying ?? host.retesting) !== undefined;
-  if (isHolding(host.phase) || (!isLeaving && !isTesting)) return undefined;
+  if (holdsSlot(host.phase) || (!isLeaving && !isTesting)) return undefined;
   const stoppedAt = isTesting ? at : undefined;
   const paused = host.health.kind === 'green' ? withClockPaused(host, at) : host;
   return { host: { ...paused, stoppedAt, leftAt: isLeaving ? at : undefined } };

@@ -1,7 +1,7 @@
 /** The steps by which a host requests a reboot, waits in the queue or withdraws its request. */
 import {
   failureOf,
-  isHolding,
+  holdsSlot,
   type Phase,
   type RegisteredHost,
   type Request,
@@ -12,29 +12,29 @@ import type { BackendReport, Failure } from '../records/records.ts';
 import { policyDefaults } from '../records/settings.ts';
 import type { Step } from './step.ts';
 
-export type Wish = Pick<
+export type RequestFields = Pick<
   Request,
   'reason' | 'origin' | 'target' | 'targetFault' | 'packages' | 'isLast' | 'backends'
 >;
 
 /** Requests a reboot. A repeated request keeps the host's place in the queue. Returns undefined if nothing changes. */
-export function requested(host: RegisteredHost, wish: Wish, at: number): Step | undefined {
+export function requestReboot(host: RegisteredHost, wanted: RequestFields, at: number): Step | undefined {
   const { phase } = host;
-  if (isHolding(phase)) return undefined;
+  if (holdsSlot(phase)) return undefined;
   const request: Request = {
     at,
-    reason: wish.reason,
-    origin: wish.origin,
+    reason: wanted.reason,
+    origin: wanted.origin,
     isAsking: true,
-    target: wish.target,
-    targetFault: wish.targetFault || undefined,
-    packages: wish.packages,
-    isLast: wish.isLast || undefined,
-    backends: latestReport(requestOf(phase)?.backends, wish.backends),
+    target: wanted.target,
+    targetFault: wanted.targetFault || undefined,
+    packages: wanted.packages,
+    isLast: wanted.isLast || undefined,
+    backends: latestReport(requestOf(phase)?.backends, wanted.backends),
   };
-  const loop = loopOf(host, request);
+  const loop = rebootLoopOf(host, request);
   if (phase.kind !== 'waiting') {
-    const first = delayed(request, failureOf(phase));
+    const first = withRetryDelay(request, failureOf(phase));
     return { host: { ...host, loop, phase: { kind: 'waiting', since: at, request: first } } };
   }
   const was = phase.request;
@@ -75,7 +75,7 @@ function latestReport(
  * Delays the next grant of a host that has failed: otherwise a single host could open the breaker of its group within
  * seconds.
  */
-function delayed(request: Request, failure: Failure | undefined): Request {
+function withRetryDelay(request: Request, failure: Failure | undefined): Request {
   if (failure === undefined) return request;
   const notBefore = failure.at + policyDefaults.retryAfterMs;
   return { ...request, notBefore, gaveBack: `it failed: ${failure.reason}` };
@@ -98,22 +98,22 @@ export function withPlace(was: Phase | undefined, revision: number, step: Step):
 }
 
 /** Records that the FleetLock client has disconnected. The host keeps its place in the queue. */
-export function disconnected(host: RegisteredHost): Step | undefined {
+export function markDisconnected(host: RegisteredHost): Step | undefined {
   const { phase } = host;
   if (phase.kind !== 'waiting' || !phase.request.isAsking) return undefined;
   return { host: withRequest(host, { isAsking: false }) };
 }
 
-export function withdrawn({ loop, ...host }: RegisteredHost, at: number): Step | undefined {
+export function withdrawRequest({ loop, ...host }: RegisteredHost, at: number): Step | undefined {
   if (host.phase.kind === 'waiting') return { host: { ...host, phase: idle(at) } };
-  return loop === undefined || isHolding(host.phase) ? undefined : { host };
+  return loop === undefined || holdsSlot(host.phase) ? undefined : { host };
 }
 
 /**
  * Lifts a host's quarantine, and clears its failure if it is in service. Returns undefined if it
  * has neither.
  */
-export function forgiven({ loop, repeats, ...host }: RegisteredHost, at: number): Step | undefined {
+export function resumeHost({ loop, repeats, ...host }: RegisteredHost, at: number): Step | undefined {
   if (host.phase.kind === 'failed') return { host: { ...host, phase: idle(at) } };
   return (loop ?? repeats) === undefined ? undefined : { host };
 }
@@ -139,7 +139,7 @@ export function newVersionOf(
  * its wording, so unless a new version is pending, every reboot that day that didn't change the
  * version counts.
  */
-function loopOf(host: RegisteredHost, request: Request): NonNullable<RegisteredHost['loop']> {
+function rebootLoopOf(host: RegisteredHost, request: Request): NonNullable<RegisteredHost['loop']> {
   const cause = causeOf(host, request);
   const forCause = host.loop?.cause === cause ? host.loop.boots : 0;
   const isNew = (newVersionOf(host, request) ?? request.packages) !== undefined;

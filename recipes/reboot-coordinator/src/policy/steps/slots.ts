@@ -7,10 +7,10 @@ import { PolicyError } from '../fault.ts';
 import { kernelsAmong } from '../records/packages.ts';
 import {
   type Drain,
-  drainOf,
+  drainPhaseOf,
   failureOf,
-  type Holding,
-  isHolding,
+  type SlotPhase,
+  holdsSlot,
   type OverdueStep,
   type Phase,
   type RegisteredHost,
@@ -23,22 +23,22 @@ import type { BackendReport, Grant, Verdict } from '../records/records.ts';
 import { policyDefaults } from '../records/settings.ts';
 import { blame, type EventContext, isSlotBlamed } from './blame.ts';
 import { type NewBoot, withCanaryPeriod, withUntested } from './canary-period.ts';
-import { unasked, withProof } from './health.ts';
-import { withClockRestarted, withClockResumed, withTimeLost, withVersion } from './healthy-time.ts';
+import { withoutRerunRequest, withSoakState } from './health.ts';
+import { withClockRestarted, withClockResumed, withHealthyTimeReset, withVersion } from './healthy-time.ts';
 import { repeatsAfter } from './requests.ts';
 import type { Step } from './step.ts';
 
 type Kind = Phase['kind'];
 
 /** The phases in which a drain runs. An agent that was restarted repeats the drain. */
-const inDrain: readonly Kind[] = ['draining', 'installed', 'calledOff', 'drained', 'judged'];
+const drainPhases: readonly Kind[] = ['draining', 'installed', 'calledOff', 'drained', 'judged'];
 
-export function granted(host: RegisteredHost, grant: Slot): Step {
+export function grantSlot(host: RegisteredHost, grant: Slot): Step {
   const { phase, bootId, version } = host;
   if (phase.kind !== 'waiting') throw wrongPhase(host, ['waiting']);
   const slot = { ...grant, bootId, version, wasRed: host.health.kind === 'red' || undefined };
   const next = { kind: 'granted', since: grant.at, request: phase.request, slot } as const;
-  return { host: { ...host, phase: next, health: unasked(host.health) }, kind: 'granted' };
+  return { host: { ...host, phase: next, health: withoutRerunRequest(host.health) }, kind: 'granted' };
 }
 
 export interface ReturnedSlot {
@@ -52,10 +52,10 @@ export interface ReturnedSlot {
 }
 
 /** Returns the slot of a host that has not gone down, and moves the host to the end of the queue. */
-export function givenBack(host: RegisteredHost, back: ReturnedSlot): Step {
-  const { slot, request: was } = held(host, back.grant, [
+export function returnSlot(host: RegisteredHost, back: ReturnedSlot): Step {
+  const { slot, request: was } = requireSlot(host, back.grant, [
     'granted',
-    ...inDrain,
+    ...drainPhases,
     'rebooting',
     'broken',
   ]);
@@ -66,25 +66,25 @@ export function givenBack(host: RegisteredHost, back: ReturnedSlot): Step {
 }
 
 /** Returns an unused slot because a backend needs the host. This is not a failed attempt. */
-export function yielded(
+export function returnUnusedSlot(
   host: RegisteredHost,
   { grant, at, reason }: Pick<ReturnedSlot, 'grant' | 'at' | 'reason'>,
   backends: BackendReport | undefined,
 ): Step {
-  const { slot, request } = held(host, grant, ['granted']);
+  const { slot, request } = requireSlot(host, grant, ['granted']);
   const phase = { kind: 'waiting', since: at, request: { ...request, backends } } as const;
   return { host: { ...host, phase }, kind: 'given back', reason, releases: slot };
 }
 
 /** See {@link Grant.services} and {@link Grant.backends}. */
-export function draining(
+export function markDraining(
   host: RegisteredHost,
   grant: string,
   at: number,
   services: readonly string[] = [],
   backends?: BackendReport,
 ): Step {
-  const phase = held(host, grant, ['granted']);
+  const phase = requireSlot(host, grant, ['granted']);
   if (at > phase.slot.startBy) throw new PolicyError('the deadline to start draining has passed');
   const used = backends?.shared.flatMap(({ name, isUsed }) => (isUsed ? name : [])) ?? [];
   const slot = {
@@ -93,21 +93,21 @@ export function draining(
     backends: used.length > 0 ? used : undefined,
   };
   const request = { ...phase.request, backends };
-  const next = moved({ ...phase, slot, request }, { kind: 'draining', wait: undefined }, at);
+  const next = nextPhase({ ...phase, slot, request }, { kind: 'draining', wait: undefined }, at);
   return { host: { ...host, phase: next }, kind: 'draining' };
 }
 
 /** Records what the drain is waiting for. */
 export function withWait(host: RegisteredHost, grant: string, wait: Grant['wait']): Step {
-  const phase = held(host, grant, inDrain);
-  return { host: { ...host, phase: moved(phase, drainOf(phase.slot, wait)) } };
+  const phase = requireSlot(host, grant, drainPhases);
+  return { host: { ...host, phase: nextPhase(phase, drainPhaseOf(phase.slot, wait)) } };
 }
 
 /**
  * Requests the recheck.
  * @param target the version that the host would boot now, which may have changed during the drain.
  */
-export function drained(
+export function markDrained(
   host: RegisteredHost,
   grant: string,
   {
@@ -117,38 +117,38 @@ export function drained(
     ...drain
   }: Drain & Pick<Request, 'target' | 'targetFault' | 'packages'>,
 ): Step {
-  const phase = held(host, grant, inDrain);
+  const phase = requireSlot(host, grant, drainPhases);
   const request = {
     ...phase.request,
     target: target ?? phase.request.target,
     targetFault,
     packages,
   };
-  return { host: { ...host, phase: moved({ ...phase, request }, { kind: 'drained', drain }) } };
+  return { host: { ...host, phase: nextPhase({ ...phase, request }, { kind: 'drained', drain }) } };
 }
 
-export function withVerdictNeeded(host: RegisteredHost): Step {
-  const phase = holding(host);
+export function requireRecheck(host: RegisteredHost): Step {
+  const phase = requireAnySlot(host);
   return { host: { ...host, phase: { ...phase, slot: { ...phase.slot, needsVerdict: true } } } };
 }
 
-export function judged(host: RegisteredHost, verdict: Verdict): Step {
+export function markRechecked(host: RegisteredHost, verdict: Verdict): Step {
   const { phase } = host;
   if (phase.kind !== 'drained') throw new PolicyError(`${host.id} has not requested a verdict`);
   return { host: { ...host, phase: { ...phase, kind: 'judged', verdict } } };
 }
 
-export function calledOff(host: RegisteredHost, verdict: Verdict): Step {
-  const phase = held(host, holding(host).slot.id, ['draining', 'installed']);
-  return { host: { ...host, phase: moved(phase, { kind: 'calledOff', verdict }) } };
+export function markCanceled(host: RegisteredHost, verdict: Verdict): Step {
+  const phase = requireSlot(host, requireAnySlot(host).slot.id, ['draining', 'installed']);
+  return { host: { ...host, phase: nextPhase(phase, { kind: 'calledOff', verdict }) } };
 }
 
 /**
  * @throws PolicyError if the host may no longer start an installation or a reboot, which can't be
  * undone.
  */
-function permitted(host: RegisteredHost, grant: string, at: number): Holding {
-  const phase = held(host, grant, ['granted', ...inDrain]);
+function requireApproval(host: RegisteredHost, grant: string, at: number): SlotPhase {
+  const phase = requireSlot(host, grant, ['granted', ...drainPhases]);
   if (phase.kind === 'calledOff') throw new PolicyError('the reboot was canceled');
   const by = phase.kind === 'granted' ? phase.slot.startBy : phase.slot.rebootBy;
   if (by !== undefined && at > by)
@@ -160,10 +160,10 @@ function permitted(host: RegisteredHost, grant: string, at: number): Holding {
 }
 
 /** Moves the packages from the request to the slot. Must be written before the installation begins. */
-export function installing(host: RegisteredHost, grant: string, at: number): Step {
-  const phase = permitted(host, grant, at);
+export function markInstalling(host: RegisteredHost, grant: string, at: number): Step {
+  const phase = requireApproval(host, grant, at);
   const { packages, ...request } = phase.request;
-  const next = moved(
+  const next = nextPhase(
     { ...phase, request, slot: { ...phase.slot, installed: packages } },
     { kind: 'installing' },
     at,
@@ -176,8 +176,8 @@ export function installing(host: RegisteredHost, grant: string, at: number): Ste
  * Removes packages that the host doesn't have from the slot's installed list, so that they don't
  * count as tested.
  */
-export function lacking(host: RegisteredHost, packages: readonly string[]): RegisteredHost {
-  const phase = holding(host);
+export function withoutInstalled(host: RegisteredHost, packages: readonly string[]): RegisteredHost {
+  const phase = requireAnySlot(host);
   const installed = phase.slot.installed?.filter((one) => !packages.includes(one));
   return { ...host, phase: { ...phase, slot: { ...phase.slot, installed } } };
 }
@@ -187,7 +187,7 @@ export function lacking(host: RegisteredHost, packages: readonly string[]): Regi
  * @param gone all of those packages.
  * @param downgraded the ones to block.
  */
-export function rolledBack(
+export function recordRollback(
   host: RegisteredHost,
   { gone, downgraded }: Record<'gone' | 'downgraded', readonly string[]>,
   at: number,
@@ -195,15 +195,15 @@ export function rolledBack(
   const { installed: was } = host;
   const installed = was && { ...was, packages: was.packages.filter((one) => !gone.includes(one)) };
   return {
-    host: { ...(isHolding(host.phase) ? lacking(host, gone) : host), installed },
+    host: { ...(holdsSlot(host.phase) ? withoutInstalled(host, gone) : host), installed },
     failure: blame(host, { kind: 'downgraded', packages: downgraded }, { at }),
   };
 }
 
 /** Sends the host back to draining because its installation requires a reboot. */
-export function installed(host: RegisteredHost, grant: string, at: number): Step {
-  const phase = held(host, grant, ['installing']);
-  return { host: { ...host, phase: moved(phase, drainOf(phase.slot), at) } };
+export function markInstalled(host: RegisteredHost, grant: string, at: number): Step {
+  const phase = requireSlot(host, grant, ['installing']);
+  return { host: { ...host, phase: nextPhase(phase, drainPhaseOf(phase.slot), at) } };
 }
 
 function withAttempt(host: RegisteredHost): RegisteredHost {
@@ -211,19 +211,19 @@ function withAttempt(host: RegisteredHost): RegisteredHost {
 }
 
 /** Marks the host as rebooting. Must be written before the host goes down. */
-export function rebooting(host: RegisteredHost, grant: string, at: number): Step {
-  const phase = permitted(host, grant, at);
+export function markRebooting(host: RegisteredHost, grant: string, at: number): Step {
+  const phase = requireApproval(host, grant, at);
   const excused = phase.kind === 'judged' ? phase.verdict.suspects : undefined;
   const reason =
     excused && `ignored because it only failed while the host was drained: ${excused.join('; ')}`;
-  const next = moved(phase, { kind: 'rebooting' }, at);
+  const next = nextPhase(phase, { kind: 'rebooting' }, at);
   return { host: { ...host, phase: next }, kind: 'rebooting', reason };
 }
 
 /** Begins the checks after a reboot, or after an installation without one. */
-export function verifying(host: RegisteredHost, boot: NewBoot): Step {
+export function markVerifying(host: RegisteredHost, boot: NewBoot): Step {
   const { grant, at, bootId, version } = boot;
-  const was = held(host, grant, ['granted', ...inDrain, 'installing', 'rebooting', 'overdue']);
+  const was = requireSlot(host, grant, ['granted', ...drainPhases, 'installing', 'rebooting', 'overdue']);
   const hasInstalled = was.slot.installed !== undefined;
   const isSameBoot = bootId === was.slot.bootId;
   if (isSameBoot && !hasInstalled)
@@ -233,7 +233,7 @@ export function verifying(host: RegisteredHost, boot: NewBoot): Step {
   const booted = withVersion({ ...(hasInstalled ? host : withAttempt(host)), bootId }, version, at);
   const back = withCanaryPeriod(booted, was, boot);
   if (phase.kind !== 'overdue') {
-    return { host: { ...back, phase: moved(phase, { kind: 'verifying' }, at) }, kind: 'verifying' };
+    return { host: { ...back, phase: nextPhase(phase, { kind: 'verifying' }, at) }, kind: 'verifying' };
   }
   // An overdue host stays overdue until its checks pass.
   const late = { ...phase, step: 'verifying' } as const;
@@ -245,8 +245,8 @@ export function verifying(host: RegisteredHost, boot: NewBoot): Step {
 }
 
 /** Marks the host as back in service and releases its slot. */
-export function finished(host: RegisteredHost, grant: string, at: number): Step {
-  const was = held(host, grant);
+export function markDone(host: RegisteredHost, grant: string, at: number): Step {
+  const was = requireSlot(host, grant);
   const phase = { kind: 'done', since: at, lastFailure: failureOf(was) } as const;
   const { slot, request } = was;
   const isUpdated = request.origin === 'source' && was.kind !== 'fallingBack';
@@ -266,7 +266,7 @@ export function finished(host: RegisteredHost, grant: string, at: number): Step 
   return { host: done, kind: 'done', releases: was.slot, endsOrder: host.via !== 'agent' };
 }
 
-export interface Failed extends EventContext {
+export interface SlotFailure extends EventContext {
   readonly grant: string;
   readonly reason: string;
   /** Whether the host is in service despite the failure, for example after a rollback. Otherwise it keeps its slot. */
@@ -278,8 +278,8 @@ export interface Failed extends EventContext {
   readonly blames: 'update' | 'kernel' | 'nothing';
 }
 
-export function failed(host: RegisteredHost, what: Failed): Step {
-  const was = held(host, what.grant);
+export function markFailed(host: RegisteredHost, what: SlotFailure): Step {
+  const was = requireSlot(host, what.grant);
   const { at, reason, isInService } = what;
   const counted = countedFailure(host, what);
   const failure = { at, reason, version: counted?.version };
@@ -287,10 +287,10 @@ export function failed(host: RegisteredHost, what: Failed): Step {
   const trying = counted === undefined ? host.trying : undefined;
   const phase: Phase = isInService
     ? { kind: 'failed', since: at, failure }
-    : moved(was, { kind: 'broken', failure }, at);
+    : nextPhase(was, { kind: 'broken', failure }, at);
   return {
     host: {
-      ...(isInService ? withClockRestarted(host, at) : withTimeLost(host, at)),
+      ...(isInService ? withClockRestarted(host, at) : withHealthyTimeReset(host, at)),
       phase,
       trying,
     },
@@ -302,26 +302,26 @@ export function failed(host: RegisteredHost, what: Failed): Step {
 }
 
 /** Marks a host whose kernel has failed its trial. Must be written before the host goes down. */
-export function fallingBack(host: RegisteredHost, what: Omit<Failed, 'isInService'>): Step {
-  const step = failed(host, { ...what, isInService: false });
-  const was = held(step.host, what.grant);
+export function markFallingBack(host: RegisteredHost, what: Omit<SlotFailure, 'isInService'>): Step {
+  const step = markFailed(host, { ...what, isInService: false });
+  const was = requireSlot(step.host, what.grant);
   const failure = { at: what.at, reason: what.reason, version: step.failure?.version };
-  const phase = moved(was, { kind: 'fallingBack', failure });
+  const phase = nextPhase(was, { kind: 'fallingBack', failure });
   return { ...step, host: { ...step.host, phase } };
 }
 
 /** Marks the host as overdue. The host keeps its slot. */
-export function overdue(
+export function markOverdue(
   host: RegisteredHost,
   step: OverdueStep,
-  { at, ...cause }: Pick<Failed, 'at' | 'blames' | 'isPaused'>,
+  { at, ...cause }: Pick<SlotFailure, 'at' | 'blames' | 'isPaused'>,
 ): Step {
-  const was = holding(host);
+  const was = requireAnySlot(host);
   const reason = `timed out: ${step} since ${new Date(was.since).toISOString()}`;
   const counted = countedFailure(host, { at, reason, ...cause });
   const failure = { at, reason, version: counted?.version };
   return {
-    host: { ...host, phase: moved(was, { kind: 'overdue', step, failure }, at) },
+    host: { ...host, phase: nextPhase(was, { kind: 'overdue', step, failure }, at) },
     kind: 'overdue',
     reason,
     failure: counted,
@@ -330,7 +330,7 @@ export function overdue(
 
 function countedFailure(
   host: RegisteredHost,
-  { reason, blames, ...context }: Pick<Failed, 'at' | 'reason' | 'blames' | 'isPaused'>,
+  { reason, blames, ...context }: Pick<SlotFailure, 'at' | 'reason' | 'blames' | 'isPaused'>,
 ): Step['failure'] {
   if (blames === 'nothing') return undefined;
   return blame(
@@ -341,35 +341,35 @@ function countedFailure(
 }
 
 /** Releases the slot at an operator's request. */
-export function released(
+export function releaseSlot(
   host: RegisteredHost,
   at: number,
   reason: string,
   failure?: Step['failure'],
 ): Step {
-  const was = holding(host);
+  const was = requireAnySlot(host);
   const phase = { kind: 'idle', since: at, lastFailure: failureOf(was) } as const;
   // The host may still be drained, and its agent may be disconnected: let the agent undrain the host later.
   const isDrained = host.via === 'agent' || undefined;
   // Otherwise, removing the host would also blame the update that it was testing before this slot.
   const trying = failure !== undefined || isSlotBlamed(host) ? undefined : host.trying;
-  const idle = withProof({ ...host, phase, isDrained, trying }, { kind: 'unproven' });
+  const idle = withSoakState({ ...host, phase, isDrained, trying }, { kind: 'unproven' });
   return { host: idle, kind: 'released', reason, failure, releases: was.slot, endsOrder: true };
 }
 
 /** Returns the next phase with the same slot and request. */
-function moved({ slot, request, since }: Holding, step: SlotStep, at = since): Holding {
+function nextPhase({ slot, request, since }: SlotPhase, step: SlotStep, at = since): SlotPhase {
   return { ...step, since: at, slot, request };
 }
 
-function holding({ id, phase }: RegisteredHost): Holding {
-  if (isHolding(phase)) return phase;
+function requireAnySlot({ id, phase }: RegisteredHost): SlotPhase {
+  if (holdsSlot(phase)) return phase;
   throw new PolicyError(`${id} does not hold a slot: it is ${stateOf(phase)}`);
 }
 
 /** @param kinds by default all phases with a slot. */
-function held(host: RegisteredHost, grant: string, kinds?: readonly Kind[]): Holding {
-  const phase = holding(host);
+function requireSlot(host: RegisteredHost, grant: string, kinds?: readonly Kind[]): SlotPhase {
+  const phase = requireAnySlot(host);
   if (phase.slot.id !== grant) {
     throw new PolicyError(`${host.id} holds slot ${phase.slot.id}, not ${grant}`);
   }

@@ -1,10 +1,10 @@
 /** The reasons why a host may be unpatched, stored as `unknownNeed`, and how each is handled. */
 import type { RegisteredHost } from '../records/phases.ts';
-import type { DoubtCause, HostRecord } from '../records/records.ts';
+import type { PatchIssueCause, HostRecord } from '../records/records.ts';
 import type { Step } from './step.ts';
 
-type UnknownNeed = NonNullable<HostRecord['unknownNeed']>;
-export type Doubt = Omit<UnknownNeed, 'since'>;
+type StoredPatchIssue = NonNullable<HostRecord['unknownNeed']>;
+export type PatchIssue = Omit<StoredPatchIssue, 'since'>;
 
 interface Rule {
   /**
@@ -18,7 +18,7 @@ interface Rule {
 
 const hourMs = 3_600_000;
 
-const rules: Readonly<Record<DoubtCause, Rule>> = {
+const rules: Readonly<Record<PatchIssueCause, Rule>> = {
   // A source that never answers fails at its timeout.
   unanswered: { holdsBack: 'no', quietMs: Number.POSITIVE_INFINITY },
   installing: { holdsBack: 'always', quietMs: hourMs },
@@ -34,9 +34,9 @@ const rules: Readonly<Record<DoubtCause, Rule>> = {
 /** The rule for a failing source, and for causes added by later versions. */
 const ruleDefault: Rule = { holdsBack: 'no', quietMs: 0 };
 
-export const unanswered: Doubt = { cause: 'unanswered', why: 'its sources have not answered yet' };
+export const unanswered: PatchIssue = { cause: 'unanswered', why: 'its sources have not answered yet' };
 
-function ruleOf({ cause, why }: Doubt): Rule {
+function ruleOf({ cause, why }: PatchIssue): Rule {
   // Version 1.1 writes no cause.
   if (cause === undefined) return why === unanswered.why ? rules.unanswered : ruleDefault;
   return Object.hasOwn(rules, cause) ? rules[cause] : ruleDefault;
@@ -45,30 +45,30 @@ function ruleOf({ cause, why }: Doubt): Rule {
 /** Returns what keeps a host from getting a slot; undefined if nothing on the host does. */
 export function obstacleOf({
   unknownNeed,
-}: Pick<HostRecord, 'unknownNeed'>): UnknownNeed | undefined {
+}: Pick<HostRecord, 'unknownNeed'>): StoredPatchIssue | undefined {
   return unknownNeed !== undefined && ruleOf(unknownNeed).holdsBack !== 'no'
     ? unknownNeed
     : undefined;
 }
 
-export function yieldsToOrder(doubt: Doubt): boolean {
-  return ruleOf(doubt).holdsBack !== 'always';
+export function allowsManualReboot(issue: PatchIssue): boolean {
+  return ruleOf(issue).holdsBack !== 'always';
 }
 
-export function needsPerson(need: UnknownNeed, now: number): boolean {
+export function needsOperator(need: StoredPatchIssue, now: number): boolean {
   return Math.max(0, now - need.since) >= ruleOf(need).quietMs;
 }
 
 /** Records an issue, or clears it if given undefined. Returns undefined if nothing changes. */
-export function doubted(
+export function setPatchIssue(
   host: RegisteredHost,
-  doubt: Doubt | undefined,
+  issue: PatchIssue | undefined,
   at: number,
 ): Step | undefined {
   const { unknownNeed: was, ...rest } = host;
-  if (doubt === undefined) return was && { host: rest };
-  const { cause, skipped } = doubt;
-  const why = doubt.why.slice(0, 500);
+  if (issue === undefined) return was && { host: rest };
+  const { cause, skipped } = issue;
+  const why = issue.why.slice(0, 500);
   const isSameCause = was !== undefined && was.cause === cause;
   if (isSameCause && was.why === why && String(was.skipped) === String(skipped)) return undefined;
   return {

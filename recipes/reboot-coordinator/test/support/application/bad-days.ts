@@ -5,7 +5,7 @@ import { openFleet, type TestFleet } from '../fleet.ts';
 import { slowly } from '../operator-events.ts';
 import { followStatus } from '../status-reader.ts';
 import type { Chance, StormEvents } from '../storm-scene.ts';
-import { Judge, type Rule } from './judge.ts';
+import { Checker, type Rule } from './judge.ts';
 import { type Service, type Setup, Tier } from './service.ts';
 
 export interface ApplicationReport {
@@ -40,7 +40,7 @@ export async function badDays(
 }
 
 class BadDays {
-  readonly judge: Judge;
+  readonly judge: Checker;
   readonly #fleet: TestFleet;
   readonly #chance: Chance;
   readonly #tiers: readonly Tier[];
@@ -53,7 +53,7 @@ class BadDays {
   constructor(fleet: TestFleet, chance: Chance) {
     this.#fleet = fleet;
     this.#chance = chance;
-    this.judge = new Judge(fleet);
+    this.judge = new Checker(fleet);
     const version = fleet.nextVersion();
     this.#operator = new version.rebootCoordinator.Operator(clientOf(fleet.cluster, version), {
       by: 'tester',

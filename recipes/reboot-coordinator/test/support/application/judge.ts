@@ -18,7 +18,7 @@ const unknowableMs = 3_000;
 /**
  * An operator must be notified within this time, which is longer than a host may take to come back.
  */
-const patienceMs = 20 * 60_000;
+const notifyMsMax = 20 * 60_000;
 /** The time between two calls of `checkMessages`. */
 const lookMs = 60_000;
 const routineKinds: readonly string[] = ['granted', 'done', 'unplanned reboot'];
@@ -27,7 +27,7 @@ const routineKinds: readonly string[] = ['granted', 'done', 'unplanned reboot'];
  * Checks reboots against the application's behavior and the operator's notifications. Reads no host
  * records.
  */
-export class Judge implements Witness {
+export class Checker implements Witness {
   /** The first violation of each rule. */
   readonly violations = new Map<Rule, string>();
   readonly #fleet: TestFleet;
@@ -111,7 +111,7 @@ export class Judge implements Witness {
     const since = began.get(subject) ?? cluster.now;
     began.delete(subject);
     if (!lasts) return false;
-    if (cluster.now - since < patienceMs) {
+    if (cluster.now - since < notifyMsMax) {
       began.set(subject, since);
       return false;
     }

@@ -1,7 +1,7 @@
 import { present, type Version } from '../../../../../test/support/versions.ts';
 import { brief, openFleet } from '../fleet.ts';
 import type { Chance } from '../storm-scene.ts';
-import { Judge } from './judge.ts';
+import { Checker } from './judge.ts';
 import { Site } from './site.ts';
 import { type TopologyName, topologies } from './topologies.ts';
 
@@ -41,7 +41,7 @@ export async function backends(
 }
 
 class Story {
-  readonly judge: Judge;
+  readonly judge: Checker;
   readonly reached: Record<string, number> = {};
   readonly #site: Site;
   readonly #chance: Chance;
@@ -49,7 +49,7 @@ class Story {
   constructor(site: Site, chance: Chance) {
     this.#site = site;
     this.#chance = chance;
-    this.judge = new Judge(site);
+    this.judge = new Checker(site);
   }
 
   async setUp(versions: readonly Version[]): Promise<void> {
@@ -120,19 +120,19 @@ class Story {
   async #expectEverywhere(version: string, isCalm: boolean): Promise<void> {
     const { fleet, members, balancers } = this.#site;
     const [only] = balancers.size === 1 ? members.filter((host) => balancers.has(host)) : [];
-    const lacking = () => members.filter(({ machine }) => machine?.running !== version);
+    const outdated = () => members.filter(({ machine }) => machine?.running !== version);
     const records = () => [...fleet.monitor.recorded.hosts.values()];
     const hasSteadyPages = !members.some((host) => balancers.has(host));
     const end = fleet.cluster.now + rolloutMsMax;
     this.judge.ordered.clear();
-    while (lacking().length > 0 || records().some(({ grant }) => grant !== undefined)) {
+    while (outdated().length > 0 || records().some(({ grant }) => grant !== undefined)) {
       if (fleet.cluster.now > end)
         return this.judge.breaks('finishes', brief(await fleet.status()));
       await fleet.pass(10_000);
       const reason = records().find(({ request }) => request?.gaveBack)?.request?.gaveBack;
       if (reason !== undefined && isCalm && hasSteadyPages && !fleet.isMixed)
         return this.judge.breaks('ordinary', reason);
-      const isOnlyLeft = only !== undefined && lacking().length === 1 && lacking()[0] === only;
+      const isOnlyLeft = only !== undefined && outdated().length === 1 && outdated()[0] === only;
       if (isOnlyLeft && !this.judge.ordered.has(only)) {
         this.judge.ordered.add(only);
         await fleet.run(fleet.operator.now(only.name));

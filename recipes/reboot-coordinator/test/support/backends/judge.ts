@@ -12,7 +12,7 @@ export const rules = {
 const noticedWithinMs = 15_000;
 
 /** Checks the safety rules above. It sees the machines and the load balancers, but no record. */
-export class Judge {
+export class Checker {
   readonly violations: string[] = [];
   /** The hosts that an operator has told to reboot. */
   readonly ordered = new Set<SiteHost>();

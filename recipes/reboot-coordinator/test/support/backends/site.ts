@@ -115,12 +115,12 @@ export class Site {
         serves && host.isBroken
           ? { isGreen: false, why: 'connection refused' }
           : service.check({ env: {}, timeoutMs: 1_000, signal }),
-      drain: async (_facts, _signal, onWait, calledOff) => {
+      drain: async (_facts, _signal, onWait, canceled) => {
         if (!serves) return { isDone: true };
         if (!isDrained) this.onDrain(host);
         isDrained = true;
         host.busyUntil = cluster.now + host.drainMs;
-        return service.drain(calledOff, onWait);
+        return service.drain(canceled, onWait);
       },
       undrain: (_, signal) => {
         isDrained = false;

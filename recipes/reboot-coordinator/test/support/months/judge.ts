@@ -27,7 +27,7 @@ type Message = Pick<HistoryEntry, 'kind' | 'host' | 'group' | 'version'>;
  * - An operator is notified of a host that stays unpatched.
  * - Only a bad version is blamed, and its failures block it.
  */
-export class Judge implements Witness {
+export class Checker implements Witness {
   readonly violations = new Map<keyof typeof rules, string>();
   readonly reached = new Map<string, number>();
   readonly releases = new Map<string, Release>();

@@ -4,7 +4,7 @@ import { clientOf, present, type Version } from '../../../../../test/support/ver
 import { brief, openFleet, type TestFleet } from '../fleet.ts';
 import { slowly } from '../operator-events.ts';
 import type { Chance, StormEvents } from '../storm-scene.ts';
-import { canaryForMs, Judge } from './judge.ts';
+import { canaryForMs, Checker } from './judge.ts';
 import { dayMs, flaws, hourMs, Server } from './server.ts';
 
 const sizes = { early: 2, web: 3, db: 3 };
@@ -20,7 +20,7 @@ export async function months(
   seed: number,
   chance: Chance,
   version: Version = present,
-): Promise<Judge> {
+): Promise<Checker> {
   const fleet = await openFleet({
     seed,
     versions: [version],
@@ -39,7 +39,7 @@ class Months {
   readonly #chance: Chance;
   readonly #version: Version;
   readonly #operator: Operator;
-  readonly #judge: Judge;
+  readonly #checker: Checker;
   #newest = 'v1';
   #isBalancerAway = false;
   /** The machine that has sent the last message. */
@@ -52,21 +52,21 @@ class Months {
     this.#operator = new version.rebootCoordinator.Operator(clientOf(fleet.cluster, version), {
       by: 'ann',
     });
-    this.#judge = new Judge(fleet);
+    this.#checker = new Checker(fleet);
   }
 
-  async run(): Promise<Judge> {
+  async run(): Promise<Checker> {
     await this.#setUp();
     for (let round = 0; round < rounds; round++) {
       const [name, happen] = this.#chance.pick(Object.entries(this.#events));
-      this.#judge.reach(name);
+      this.#checker.reach(name);
       await happen();
       await this.#settle();
-      this.#judge.checkHeard();
+      this.#checker.checkHeard();
       await this.#skip(this.#chance.pick([6 * hourMs, 26 * hourMs, 5 * dayMs, 15 * dayMs]));
     }
-    if (this.#judge.violations.size === 0) await this.#finish();
-    return this.#judge;
+    if (this.#checker.violations.size === 0) await this.#finish();
+    return this.#checker;
   }
 
   async #setUp(): Promise<void> {
@@ -75,7 +75,7 @@ class Months {
     for (const [group, size] of Object.entries(sizes)) {
       const kind = group === 'early' ? 'none' : chance.pick(['none', 'early', ...own]);
       const canary = { early: 'early', own: group }[kind];
-      if (canary !== undefined) this.#judge.canaries.set(group, canary);
+      if (canary !== undefined) this.#checker.canaries.set(group, canary);
       // As from a script, so nobody confirms the limit.
       const limit = { count: chance.pick([1, 1, 2, size]) };
       const policy = { limit, soakMs: 5_000, overdueAfterMs: 90_000, canary, canaryForMs };
@@ -85,7 +85,7 @@ class Months {
       await fleet.run(this.#operator.setWebhooks(['https://chat.example/hooks/1']));
       fleet.onMessage = (message, sender) => {
         this.#sender = sender;
-        this.#judge.hear(message);
+        this.#checker.hear(message);
       };
     } else void this.#serveOnOneHost().catch(() => {});
     for (const [group, size] of Object.entries(sizes))
@@ -97,14 +97,14 @@ class Months {
   async #serveOnOneHost(): Promise<void> {
     const { signal } = new AbortController();
     for await (const entry of this.#fleet.operator.followHistory({ signal })) {
-      if (this.#fleet.machines.has(this.#sender)) this.#judge.hear(entry);
+      if (this.#fleet.machines.has(this.#sender)) this.#checker.hear(entry);
     }
   }
 
   #add(group: string): Server {
-    const { servers } = this.#judge;
+    const { servers } = this.#checker;
     const number = servers.filter((one) => one.group === group).length + 1;
-    const server = new Server(this.#fleet, `${group}-${number}`, group, this.#judge);
+    const server = new Server(this.#fleet, `${group}-${number}`, group, this.#checker);
     server.machine.habits.undrains = () =>
       this.#isBalancerAway ? { isDone: false, why: 'refused' } : { isDone: true };
     servers.push(server);
@@ -112,11 +112,11 @@ class Months {
   }
 
   get #servers(): Server[] {
-    return this.#judge.servers.filter(({ isGone }) => !isGone);
+    return this.#checker.servers.filter(({ isGone }) => !isGone);
   }
 
   #release(flaw?: (typeof flaws)[number]): void {
-    const { releases } = this.#judge;
+    const { releases } = this.#checker;
     const name = `v${releases.size + 2}`;
     releases.set(name, { name, flaw, showsAfterMs: (2 + this.#chance.below(18)) * hourMs });
     this.#newest = name;
@@ -135,10 +135,10 @@ class Months {
     },
     'a good update during a maintenance': async () => {
       const server = this.#chance.pick(this.#servers);
-      const isGood = this.#judge.releaseOf(server.machine.running).flaw === undefined;
+      const isGood = this.#checker.releaseOf(server.machine.running).flaw === undefined;
       if (!isGood || !server.machine.isInService) return;
       // An unhealthy canary looks like a bad update, so the manual recommends a pause.
-      const scope = this.#isInCanaryTime(server) ? { host: server.id } : undefined;
+      const scope = this.#isInCanaryPeriod(server) ? { host: server.id } : undefined;
       if (scope) await this.#fleet.run(this.#operator.pause(scope, 'a maintenance'));
       server.setMaintenance(true);
       await this.#fleet.pass(30_000);
@@ -165,14 +165,14 @@ class Months {
     'nothing happens': () => {},
   };
 
-  #isInCanaryTime(server: Server): boolean {
+  #isInCanaryPeriod(server: Server): boolean {
     const { running } = server.machine;
-    const isCanary = [...this.#judge.canaries.values()].includes(server.group);
-    return isCanary && this.#judge.releases.has(running) && server.greenMsOn(running) < canaryForMs;
+    const isCanary = [...this.#checker.canaries.values()].includes(server.group);
+    return isCanary && this.#checker.releases.has(running) && server.greenMsOn(running) < canaryForMs;
   }
 
   async #rollBack(): Promise<void> {
-    this.#judge.forgetRecent();
+    this.#checker.forgetRecent();
     for (const server of this.#servers) server.rollBackIfBad();
     await this.#settle();
   }
@@ -180,14 +180,14 @@ class Months {
   async #resetBreakers(): Promise<void> {
     for (const group of groups) {
       await this.#fleet.run(this.#operator.resume({ group }));
-      this.#judge.breakerReset(group);
+      this.#checker.breakerReset(group);
     }
   }
 
   /** The new host comes from an old image. */
   async #replace(server: Server | undefined): Promise<void> {
     if (server === undefined) return;
-    this.#judge.forgetRecent();
+    this.#checker.forgetRecent();
     server.remove();
     this.#add(server.group).install(this.#newest);
     await this.#fleet.run(this.#operator.decommission(server.id, 'replaced'));
@@ -213,13 +213,13 @@ class Months {
   async #skip(ms: number): Promise<void> {
     const fleet = this.#fleet;
     const { cluster, client } = fleet;
-    const untilFlaw = Math.min(
+    const untilDefect = Math.min(
       ...this.#servers.map(({ failsAt }) => failsAt - cluster.clock.wall()),
     );
     // No host may get a slot before its agent has read the new time, which it does once a minute.
     const key = fleet.monitor.recorded.keys.fleetPause;
     await fleet.run(client.put(key, JSON.stringify({ by: 'the simulation', reason: '', at: 0 })));
-    skipTime(cluster, Math.max(0, Math.min(ms, untilFlaw)));
+    skipTime(cluster, Math.max(0, Math.min(ms, untilDefect)));
     await fleet.pass(61_000);
     for (const server of this.#servers) server.showFlawIfDue();
     await fleet.run(client.delete(key));

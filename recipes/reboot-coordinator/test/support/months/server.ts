@@ -29,8 +29,8 @@ export class Server {
   isUnderMaintenance = false;
   isGone = false;
   #lastGood = 'v1';
-  #greenSince: number | undefined;
-  readonly #greenMs = new Map<string, number>();
+  #healthySince: number | undefined;
+  readonly #healthyMs = new Map<string, number>();
   readonly #fleet: TestFleet;
   readonly #witness: Witness;
 
@@ -45,13 +45,13 @@ export class Server {
       verifyWithinMs: 40_000,
       checkEveryMs: 5_000,
     });
-    this.#greenSince = this.#now;
+    this.#healthySince = this.#now;
     const { habits } = this.machine;
     Object.assign(this.machine, { target: async () => habits.installed });
     habits.downMs = 10_000;
     habits.goesDown = () => {
       witness.goesDown(this);
-      this.#endGreen();
+      this.#endHealthy();
       const release = witness.releaseOf(habits.installed);
       habits.returns = release.flaw !== 'does not boot';
       if (!habits.returns) witness.hasFailed(this, release);
@@ -70,8 +70,8 @@ export class Server {
   /** Returns the longest time that the machine was continuously healthy on a version. */
   greenMsOn(version: string): number {
     const running =
-      this.machine.running === version ? this.#now - (this.#greenSince ?? this.#now) : 0;
-    return Math.max(running, this.#greenMs.get(version) ?? 0);
+      this.machine.running === version ? this.#now - (this.#healthySince ?? this.#now) : 0;
+    return Math.max(running, this.#healthyMs.get(version) ?? 0);
   }
 
   install(version: string): void {
@@ -84,7 +84,7 @@ export class Server {
   showFlawIfDue(): void {
     if (this.#now < this.failsAt || !this.machine.isUp) return;
     const release = this.#witness.releaseOf(this.machine.running);
-    this.#endGreen();
+    this.#endHealthy();
     if (release.flaw === 'red late') this.machine.turnRed('it leaks memory');
     else {
       // A crash that boots a newer version looks like a reboot by hand.
@@ -98,20 +98,20 @@ export class Server {
     const { habits, running } = this.machine;
     if (habits.returns && this.#witness.releaseOf(running).flaw === undefined) return;
     Object.assign(habits, { installed: this.#lastGood, returns: true });
-    this.#endGreen();
+    this.#endHealthy();
     this.machine.crash();
   }
 
   setMaintenance(is: boolean): void {
     this.isUnderMaintenance = is;
-    this.#endGreen();
-    if (!is) this.#greenSince = this.#now;
+    this.#endHealthy();
+    if (!is) this.#healthySince = this.#now;
     this.machine.turnRed(is ? 'it is under maintenance' : undefined);
   }
 
   remove(): void {
     this.isGone = true;
-    this.#endGreen();
+    this.#endHealthy();
     this.machine.remove();
   }
 
@@ -122,15 +122,15 @@ export class Server {
     const isBroken = flaw === 'red at once' || flaw === 'does not boot';
     this.machine.turnRed(isBroken ? 'it has no network' : undefined);
     if (isBroken) this.#witness.hasFailed(this, release);
-    else this.#greenSince = this.#now;
+    else this.#healthySince = this.#now;
     if (flaw === undefined) this.#lastGood = name;
     else if (!isBroken) this.failsAt = this.#now + showsAfterMs;
   }
 
-  #endGreen(): void {
+  #endHealthy(): void {
     const { running } = this.machine;
-    this.#greenMs.set(running, this.greenMsOn(running));
-    this.#greenSince = undefined;
+    this.#healthyMs.set(running, this.greenMsOn(running));
+    this.#healthySince = undefined;
     this.failsAt = Number.POSITIVE_INFINITY;
   }
 }

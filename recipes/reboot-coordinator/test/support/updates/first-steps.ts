@@ -1,7 +1,7 @@
 /** The policy that `reboot init` writes, and the options that `reboot join` writes. */
-import { firstPolicy, joinedSettings } from '../../../../../test/support/reboot-set-up.ts';
+import { initialPolicy, joinedSettings } from '../../../../../test/support/reboot-set-up.ts';
 import { policyDefaults } from '../../../src/policy/records/settings.ts';
-import type { SetUp } from './server.ts';
+import type { Setup } from './server.ts';
 
 export const group = 'web';
 
@@ -10,13 +10,13 @@ const checkEveryMs = 5_000;
 const shortened = (ms: number): number => ms / 10;
 
 export const policy = {
-  ...firstPolicy(group),
-  canaryForMs: shortened(firstPolicy(group).canaryForMs),
+  ...initialPolicy(group),
+  canaryForMs: shortened(initialPolicy(group).canaryForMs),
   overdueAfterMs: shortened(policyDefaults.overdueAfterMs),
 };
 
 /** Returns what `lockstep reboot join TOKEN --serves URL FLAGS` sets up. */
-export async function joined(flags: readonly string[]): Promise<SetUp> {
+export async function joined(flags: readonly string[]): Promise<Setup> {
   const words = ['--serves', 'http://127.0.0.1:8080/health', '--id', 'any', ...flags];
   const { host, id: _, name: __, ...options } = await joinedSettings(group, words);
   return {

@@ -17,7 +17,7 @@ const lookEveryMs = 5_000;
  * Checks the rules above for one group with a limit of 1 that is its own canary. It sees the
  * machines and what people do, but no record and no message.
  */
-export class Judge extends Site {
+export class Checker extends Site {
   /** The updates that have shown themselves bad, and that nobody has resumed since. */
   readonly shown = new Set<string>();
   readonly #outSince = new Map<Server, number>();
@@ -58,12 +58,12 @@ export class Judge extends Site {
   }
 
   async expectEverywhere(update: string, rule: 'goesOn' | 'corrected', ms: number): Promise<void> {
-    const lacking = (): string[] =>
+    const missing = (): string[] =>
       this.servers
         .filter(({ updates, serves }) => !serves || !updates.includes(update))
         .map(({ id }) => id);
-    if (!(await this.watch(ms, () => lacking().length === 0)))
-      this.#breaks(rule, `${update} does not reach ${lacking()}`);
+    if (!(await this.watch(ms, () => missing().length === 0)))
+      this.#breaks(rule, `${update} does not reach ${missing()}`);
   }
 
   async expectReboot({ id, machine }: Server, ms: number): Promise<void> {

@@ -13,7 +13,7 @@ export const rules = {
 const toleranceMs = 5 * 60_000;
 
 /** Checks the rules above. It sees the machines, the clock and the alerts, but no record. */
-export class LivenessJudge extends Site {
+export class LivenessChecker extends Site {
   /** Set if the hosts of other groups follow this one. Otherwise each group is its own canary. */
   canaryGroup: string | undefined;
   periodMs = 0;
@@ -30,7 +30,7 @@ export class LivenessJudge extends Site {
 
   /** Whether a good update has yet to reach some host. */
   get isPending(): boolean {
-    return [...this.#deadlines.keys()].some((update) => this.#lacking(update).length > 0);
+    return [...this.#deadlines.keys()].some((update) => this.#missing(update).length > 0);
   }
 
   /** Expects an update on all hosts within this time, in place of the package's earlier versions. */
@@ -64,9 +64,9 @@ export class LivenessJudge extends Site {
 
   checkDeadlines(): void {
     for (const [update, deadline] of this.#deadlines) {
-      const lacking = this.#lacking(update);
-      if (lacking.length > 0 && this.now > deadline)
-        this.breaks('arrives', `${update} has not reached ${lacking}`);
+      const missing = this.#missing(update);
+      if (missing.length > 0 && this.now > deadline)
+        this.breaks('arrives', `${update} has not reached ${missing}`);
     }
   }
 
@@ -92,7 +92,7 @@ export class LivenessJudge extends Site {
     this.violate(`${rules[rule]}: ${how}`);
   }
 
-  #lacking(update: string): string[] {
+  #missing(update: string): string[] {
     return this.servers
       .filter(({ updates, serves }) => !serves || !updates.includes(updateOf(update)))
       .map(({ id }) => id);

@@ -4,8 +4,8 @@ import { clientOf, present, type Version } from '../../../../../test/support/ver
 import { brief, openFleet } from '../fleet.ts';
 import type { Chance } from '../storm-scene.ts';
 import { group, joined, policy } from './first-steps.ts';
-import { LivenessJudge } from './liveness-judge.ts';
-import { type Flaw, Server, type SetUp, updateOf } from './server.ts';
+import { LivenessChecker } from './liveness-judge.ts';
+import { type Defect, Server, type Setup, updateOf } from './server.ts';
 
 const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;
@@ -36,7 +36,7 @@ export async function liveness(
   try {
     const client = clientOf(fleet.cluster, version);
     const operator = new version.rebootCoordinator.Operator(client, { by: 'ann' });
-    const story = new Routine(new LivenessJudge(fleet), chance, operator, setUp);
+    const story = new Routine(new LivenessChecker(fleet), chance, operator, setUp);
     for (const flag of flags) story.reach(flag);
     await story.run(weeks);
     return { violations: story.judge.violations, reached: story.reached };
@@ -46,11 +46,11 @@ export async function liveness(
 }
 
 class Routine {
-  readonly judge: LivenessJudge;
+  readonly judge: LivenessChecker;
   readonly reached: Record<string, number> = {};
   readonly #chance: Chance;
   readonly #operator: Operator;
-  readonly #setUp: SetUp;
+  readonly #setUp: Setup;
   readonly #repository = new Map<string, string>();
   #releases = 1;
   #hosts = 0;
@@ -60,7 +60,7 @@ class Routine {
   /** Set while a kernel or package is blocked for good reason, so that a new host could not catch up. */
   #hasIncident = false;
 
-  constructor(judge: LivenessJudge, chance: Chance, operator: Operator, setUp: SetUp) {
+  constructor(judge: LivenessChecker, chance: Chance, operator: Operator, setUp: Setup) {
     this.judge = judge;
     this.#chance = chance;
     this.#operator = operator;
@@ -174,7 +174,7 @@ class Routine {
   }
 
   /** An update may have to wait for one canary period in progress, and then for its own. */
-  #release(name: string, flaw?: Flaw): string {
+  #release(name: string, flaw?: Defect): string {
     const version = `${name === 'linux' ? 'v' : ''}${++this.#releases}`;
     this.reach(flaw === undefined ? 'good updates' : 'bad updates');
     this.#repository.set(name, version);

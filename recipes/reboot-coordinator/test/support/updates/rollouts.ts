@@ -3,14 +3,14 @@ import { clientOf, present, type Version } from '../../../../../test/support/ver
 import { openFleet } from '../fleet.ts';
 import type { Chance } from '../storm-scene.ts';
 import { group, joined, policy } from './first-steps.ts';
-import { Judge } from './judge.ts';
+import { Checker } from './judge.ts';
 import {
-  type Flaw,
-  kernelFlaws,
-  packageFlaws,
-  quietFlaws,
+  type Defect,
+  kernelDefects,
+  packageDefects,
+  quietDefects,
   Server,
-  type SetUp,
+  type Setup,
   updateOf,
 } from './server.ts';
 
@@ -51,7 +51,7 @@ export async function rollouts(
   try {
     const client = clientOf(fleet.cluster, version);
     const operator = new version.rebootCoordinator.Operator(client, { by: 'ann' });
-    const story = new Rollouts(new Judge(fleet), chance, operator, setUp);
+    const story = new Rollouts(new Checker(fleet), chance, operator, setUp);
     for (const flag of flags) story.reach(flag);
     await story.run();
     return { violations: story.judge.violations, reached: story.reached };
@@ -61,16 +61,16 @@ export async function rollouts(
 }
 
 class Rollouts {
-  readonly judge: Judge;
+  readonly judge: Checker;
   readonly reached: Record<string, number> = {};
   readonly #chance: Chance;
   readonly #operator: Operator;
-  readonly #setUp: SetUp;
+  readonly #setUp: Setup;
   readonly #repository = new Map<string, string>();
   #releases = 1;
   #hosts = 0;
 
-  constructor(judge: Judge, chance: Chance, operator: Operator, setUp: SetUp) {
+  constructor(judge: Checker, chance: Chance, operator: Operator, setUp: Setup) {
     this.judge = judge;
     this.#chance = chance;
     this.#operator = operator;
@@ -126,8 +126,8 @@ class Rollouts {
   async #badUpdate(): Promise<void> {
     const { judge } = this;
     const name = this.#anyPackage();
-    const flaws = name === 'linux' ? [...kernelFlaws, undefined] : packageFlaws;
-    const flaw = this.#chance.pick([...flaws, ...quietFlaws, 'leaks memory'] as const);
+    const flaws = name === 'linux' ? [...kernelDefects, undefined] : packageDefects;
+    const flaw = this.#chance.pick([...flaws, ...quietDefects, 'leaks memory'] as const);
     this.reach(`a ${name === 'linux' ? 'kernel' : 'package'} that ${flaw ?? 'is slow'}`);
     const update = this.#release(name, flaw);
     if (flaw === undefined) await this.#rollBackSlow(update);
@@ -272,7 +272,7 @@ class Rollouts {
     return this.#setUp.installs && this.#chance.oneIn(2) ? 'nginx' : 'linux';
   }
 
-  #release(name: string, flaw?: Flaw): Update {
+  #release(name: string, flaw?: Defect): Update {
     const prefix = name === 'linux' ? 'v' : '';
     const version = `${prefix}${++this.#releases}`;
     const before = this.#repository.get(name) ?? `${prefix}1`;

@@ -7,18 +7,18 @@ import type {
   Need,
   TrialBoot,
 } from '@lockstep/reboot-coordinator';
-import type { Stopped } from '../../../src/agent/host.ts';
+import type { BlockedUpdates } from '../../../src/agent/host.ts';
 import type { Machine, TestFleet } from '../fleet.ts';
 
-export const kernelFlaws = ['panics', 'hangs', 'breaks the service', 'has no network'] as const;
-export const packageFlaws = ['breaks the service', 'has a script that fails'] as const;
+export const kernelDefects = ['panics', 'hangs', 'breaks the service', 'has no network'] as const;
+export const packageDefects = ['breaks the service', 'has a script that fails'] as const;
 /** Of kernels and packages. No check looks at sshd, and memory runs out only after the soak. */
-export const quietFlaws = ['stops sshd', 'leaks memory'] as const;
-export type Flaw = (typeof kernelFlaws | typeof packageFlaws | typeof quietFlaws)[number];
+export const quietDefects = ['stops sshd', 'leaks memory'] as const;
+export type Defect = (typeof kernelDefects | typeof packageDefects | typeof quietDefects)[number];
 
 export interface Witness {
   /** By the name of a kernel, or by `name=version` of a package. */
-  readonly flaws: Map<string, Flaw>;
+  readonly flaws: Map<string, Defect>;
   /** Called when an installation or a reboot by the agent begins. */
   disrupts(server: Server, packages: readonly string[] | undefined): void;
   boots(server: Server, kernel: string): void;
@@ -28,14 +28,14 @@ export interface Witness {
 }
 
 /** How the agent of a machine is started. */
-export interface SetUp {
+export interface Setup {
   readonly options: Partial<AgentOptions>;
   /** Otherwise a timer installs each update immediately. */
   readonly installs: boolean;
   readonly hasTrials: boolean;
 }
 
-const quickSetUp: SetUp = {
+const quickSetUp: Setup = {
   options: {
     pollMs: 20_000,
     ttl: 30,
@@ -64,7 +64,7 @@ function isNewer(kernel: string, other: string): boolean {
 export class Server {
   readonly machine: Machine;
   readonly group: string;
-  readonly setUp: SetUp;
+  readonly setUp: Setup;
   /** The versions in the repository and on the machine, by the name of the package. */
   readonly offered = new Map<string, string>();
   readonly installed = new Map<string, string>();
@@ -80,7 +80,7 @@ export class Server {
   isInMaintenance = false;
   /** The version of libc that the running processes use. It changes only with a reboot. */
   #loadedLibc: string | undefined;
-  #stopped: Stopped = { versions: [], packages: [] };
+  #stopped: BlockedUpdates = { versions: [], packages: [] };
   /** The update that has used up the memory in this boot. */
   #leaked: string | undefined;
   #job: { readonly grant: string; readonly boot: number; result?: InstallResult } | undefined;
@@ -101,7 +101,7 @@ export class Server {
       needsReboot: async () => this.#need(),
       inRotation: async () =>
         this.isInMaintenance ? { isGreen: false, isHeld: true, why: 'MAINT' } : { isGreen: true },
-      holdBack: (stopped: Stopped) => {
+      holdBack: (stopped: BlockedUpdates) => {
         this.#stopped = stopped;
       },
     });
@@ -171,7 +171,7 @@ export class Server {
     this.machine.habits.returns = true;
   }
 
-  #has(flaw: Flaw): boolean {
+  #has(flaw: Defect): boolean {
     return this.updates.some((one) => this.#witness.flaws.get(one) === flaw);
   }
 

@@ -1,6 +1,6 @@
 import type { GroupPolicy, HistoryEntry } from '@lockstep/reboot-coordinator';
 import type { TestFleet } from '../fleet.ts';
-import { type Flaw, Server, type Witness } from './server.ts';
+import { type Defect, Server, type Witness } from './server.ts';
 
 /**
  * Servers that share a repository. Checks what the machines really do, and the operator's
@@ -9,7 +9,7 @@ import { type Flaw, Server, type Witness } from './server.ts';
 export class Site implements Witness {
   readonly fleet: TestFleet;
   readonly servers: Server[] = [];
-  readonly flaws = new Map<string, Flaw>();
+  readonly flaws = new Map<string, Defect>();
   readonly violations: string[] = [];
   /** What the agents have begun: `web-1 installs nginx=2`, `web-1 reboots`. */
   readonly acts: string[] = [];
@@ -35,7 +35,7 @@ export class Site implements Witness {
     return added;
   }
 
-  release(name: string, version: string, flaw?: Flaw): void {
+  release(name: string, version: string, flaw?: Defect): void {
     if (flaw !== undefined) this.flaws.set(name === 'linux' ? version : `${name}=${version}`, flaw);
     for (const server of this.servers) server.offer(name, version);
   }

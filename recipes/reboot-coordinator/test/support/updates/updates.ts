@@ -1,7 +1,7 @@
-import { firstPolicy } from '../../../../../test/support/reboot-set-up.ts';
+import { initialPolicy } from '../../../../../test/support/reboot-set-up.ts';
 import { brief, openFleet } from '../fleet.ts';
 import type { Chance } from '../storm-scene.ts';
-import { kernelFlaws, packageFlaws, type Server } from './server.ts';
+import { kernelDefects, packageDefects, type Server } from './server.ts';
 import { Site } from './site.ts';
 
 const rounds = 3;
@@ -37,7 +37,7 @@ class Story {
 
   async run(): Promise<void> {
     const { site } = this;
-    const own = { ...firstPolicy('web'), canaryForMs: 30_000 };
+    const own = { ...initialPolicy('web'), canaryForMs: 30_000 };
     await site.addGroup('web', 3, this.#chance.oneIn(2) ? own : {});
     await site.addGroup('db', 2, { breakAfter: 1 });
     for (let round = 0; round < rounds; round++) {
@@ -57,7 +57,7 @@ class Story {
 
   async #newKernel(): Promise<void> {
     const { site } = this;
-    const [version, flaw] = [`v${++this.#version}`, this.#chance.pick([undefined, ...kernelFlaws])];
+    const [version, flaw] = [`v${++this.#version}`, this.#chance.pick([undefined, ...kernelDefects])];
     this.#reach(`a kernel that ${flaw ?? 'works'}`);
     site.release('linux', version, flaw);
     await this.#rollOut();
@@ -78,7 +78,7 @@ class Story {
 
   async #newPackage(): Promise<void> {
     const { site } = this;
-    const [version, flaw] = [`${++this.#version}`, this.#chance.pick([undefined, ...packageFlaws])];
+    const [version, flaw] = [`${++this.#version}`, this.#chance.pick([undefined, ...packageDefects])];
     this.#reach(`a package that ${flaw ?? 'works'}`);
     site.release('nginx', version, flaw);
     await this.#rollOut();

@@ -8,7 +8,7 @@ import {
 import { messageOf } from '@lockstep/client/internal/base';
 import { limits } from '@lockstep/client/protocol';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
-import { Encoded, frameOf } from './encoded.ts';
+import { EncodedResponse, frameOf } from './encoded.ts';
 
 /** Two levels for each nested transaction, of which the store permits 128. */
 export const recursionLimit = 300;
@@ -29,7 +29,7 @@ export function decodeRequest(input: DescMessage, bytes: Uint8Array): never {
 
 /** Encodes a response as a length-prefixed message. */
 export function encodeAnswer(output: DescMessage, answer: unknown): Buffer {
-  if (answer instanceof Encoded) return answer.frame;
+  if (answer instanceof EncodedResponse) return answer.frame;
   const message = create(output, answer as MessageInitShape<DescMessage>);
   return frameOf(toBinary(output, message));
 }

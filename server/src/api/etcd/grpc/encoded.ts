@@ -3,7 +3,7 @@ import { prefixBytes, writePrefix } from '../../../etcd/messages/message-reader.
 /**
  * Encodes a large response over many event loop iterations, so that other requests run in between.
  */
-export interface InTurns {
+export interface IncrementalEncoder {
   /** The estimated number of bytes. */
   readonly size: number;
   /** Returns the length-prefixed message. */
@@ -13,22 +13,22 @@ export interface InTurns {
 }
 
 /** A response that is encoded when sent, so that a queued response holds no copy of its data. */
-export class Encoded {
+export class EncodedResponse {
   readonly #write: () => Uint8Array;
-  readonly inTurns: InTurns | undefined;
+  readonly inTurns: IncrementalEncoder | undefined;
   /** The estimated number of bytes. */
   readonly size: number;
   #frame: Buffer | undefined;
 
   /** Returns a response that is always encoded incrementally. */
-  static large(inTurns: InTurns): Encoded {
+  static large(inTurns: IncrementalEncoder): EncodedResponse {
     const refuse = (): never => {
       throw new Error('prepare() was not called');
     };
-    return new Encoded(refuse, inTurns.size, inTurns);
+    return new EncodedResponse(refuse, inTurns.size, inTurns);
   }
 
-  constructor(write: () => Uint8Array, size = 0, inTurns?: InTurns) {
+  constructor(write: () => Uint8Array, size = 0, inTurns?: IncrementalEncoder) {
     this.size = size;
     this.inTurns = inTurns;
     this.#write = write;
@@ -52,7 +52,7 @@ export class Encoded {
 
 /** Returns the estimated size of a response; 0 if it is unknown. */
 export function sizeOf(answer: unknown): number {
-  return answer instanceof Encoded ? answer.size : 0;
+  return answer instanceof EncodedResponse ? answer.size : 0;
 }
 
 export function frameOf(bytes: Uint8Array): Buffer {

@@ -42,7 +42,7 @@ export const responseHead = encodeHeaders(responseHeaders);
 export const okTrailers = encodeHeaders({ 'grpc-status': grpcCodes.ok });
 
 /** The single request of a unary or server-streaming call, while it is received. */
-interface OnlyRequest {
+interface SingleRequest {
   readonly method: Method;
   readonly reader: MessageReader;
   request: Buffer | undefined;
@@ -63,7 +63,7 @@ export abstract class GrpcCall implements Call, Indexed, StreamReader {
   #unfinished = 0;
   /** Whether the call's single request is incomplete. */
   #isAwaited = false;
-  #only: OnlyRequest | undefined;
+  #single: SingleRequest | undefined;
   /** When {@link sweep} first found the request incomplete. */
   #awaitedSince: number | undefined;
 
@@ -94,7 +94,7 @@ export abstract class GrpcCall implements Call, Indexed, StreamReader {
     this.#tally = this.host.setup.counts.start(method);
     try {
       const ms = timeoutMsOf(this.metadata('grpc-timeout'));
-      if (ms !== undefined) this.#deadline = setTimeout(() => this.#late(), ms);
+      if (ms !== undefined) this.#deadline = setTimeout(() => this.#onDeadline(), ms);
       this.host.setup.admit(this);
       this.begin(method);
     } catch (error) {
@@ -124,17 +124,17 @@ export abstract class GrpcCall implements Call, Indexed, StreamReader {
   }
 
   data(bytes: Buffer): void {
-    if (!this.isOver) this.#takePart(bytes);
+    if (!this.isOver) this.#receiveChunk(bytes);
     this.stream.consumed(bytes.length);
   }
 
   ended(): void {
     this.#isAwaited = false;
-    if (this.isOver || this.#only === undefined) return;
-    const { method, reader, request, run } = this.#only;
-    this.#only = undefined;
+    if (this.isOver || this.#single === undefined) return;
+    const { method, reader, request, run } = this.#single;
+    this.#single = undefined;
     try {
-      if (request === undefined || reader.held > 0) throw tooFew(method);
+      if (request === undefined || reader.held > 0) throw missingRequestError(method);
       this.hold(0);
       run(decodeRequest(method.input, request));
     } catch (error) {
@@ -179,16 +179,16 @@ export abstract class GrpcCall implements Call, Indexed, StreamReader {
   /** Receives the call's single request. Calls `run` when the client has half-closed the stream. */
   protected takeOne(method: Method, run: (request: never) => void): void {
     const reader = new MessageReader(this.host.setup.requestBytesMax);
-    this.#only = { method, reader, request: undefined, run };
+    this.#single = { method, reader, request: undefined, run };
     this.#isAwaited = true;
   }
 
-  #takePart(bytes: Buffer): void {
-    const only = this.#only;
+  #receiveChunk(bytes: Buffer): void {
+    const only = this.#single;
     if (only === undefined) return;
     try {
       for (const message of only.reader.push(bytes)) {
-        if (only.request !== undefined) throw tooMany(only.method);
+        if (only.request !== undefined) throw extraRequestError(only.method);
         this.host.setup.counts.receivedBytes += message.length;
         // A copy, since the message is a view of the received chunk and may wait long for the end of the stream.
         only.request = this.stream.hasEnded ? message : Buffer.from(message);
@@ -199,19 +199,19 @@ export abstract class GrpcCall implements Call, Indexed, StreamReader {
     }
   }
 
-  #late(): void {
+  #onDeadline(): void {
     this.fail(new GrpcError(grpcCodes.deadlineExceeded, 'context deadline exceeded'));
   }
 }
 
-function tooMany({ name }: Method): GrpcError {
+function extraRequestError({ name }: Method): GrpcError {
   return new GrpcError(
     grpcCodes.internal,
     `grpc: ${name} expects one request message, but received several`,
   );
 }
 
-function tooFew({ name }: Method): GrpcError {
+function missingRequestError({ name }: Method): GrpcError {
   return new GrpcError(
     grpcCodes.internal,
     `grpc: ${name} expects one request message, but received none`,

@@ -41,7 +41,7 @@ export interface GrpcServerOptions {
 interface Connection extends CallHost {
   readonly socket: Socket;
   readonly http2: Http2Connection;
-  readonly first: FirstStream;
+  readonly first: FirstRequestTimer;
   readonly keepalive: Keepalive;
 }
 
@@ -82,7 +82,7 @@ export class GrpcServer {
       commonName: this.#options.commonNameOf?.(socket),
       socket,
       http2,
-      first: new FirstStream(http2, socket, begunAt, firstRequestMs),
+      first: new FirstRequestTimer(http2, socket, begunAt, firstRequestMs),
       keepalive: new Keepalive(http2, socket, silenceMs),
       sendQuota: new SendQuota({ bytesMax: answerBytesMax, all: unsent }),
       smallQuota: new SendQuota({ bytesMax: answerBytesMax, all: unsent }),
@@ -223,7 +223,7 @@ class Keepalive {
  * reply to a ping also suffices. A client that is still sending its first request cannot reply, since frames are
  * sequential.
  */
-class FirstStream {
+class FirstRequestTimer {
   readonly #connection: Http2Connection;
   readonly #socket: Socket;
   readonly #limitMs: number;

@@ -7,7 +7,7 @@ import type {
 } from '@bufbuild/protobuf';
 import type { PlainEtcdName } from '../../../plain-methods.ts';
 import type { Caller } from '../../../service/caller.ts';
-import type { Encoded } from './encoded.ts';
+import type { EncodedResponse } from './encoded.ts';
 
 export interface Call {
   /** The caller, identified on first access. @throws TableError `invalid_auth_token`. */
@@ -19,18 +19,18 @@ export interface Call {
 }
 
 /** Sends the responses of a streaming call. */
-export interface Answers<Output> {
+export interface ResponseSink<Output> {
   /** False if the client reads too slowly and further responses would be buffered. */
   hasRoom(): boolean;
   onRoom: () => void;
-  send(answer: Output | Encoded): void;
+  send(answer: Output | EncodedResponse): void;
   /** Sends an encoded message, given in parts. */
   sendEncoded(...parts: readonly Buffer[]): void;
   end(error?: unknown): void;
 }
 
 /** Receives the requests of a bidirectional stream. No method is called after {@link closed}. */
-export interface Requests<Input> {
+export interface RequestHandler<Input> {
   /** Handles a request. The next request is read when the promise resolves. */
   take(request: Input): Promise<void> | void;
   /** Called when the client has half-closed the stream. More responses may be sent. */
@@ -41,14 +41,14 @@ export interface Requests<Input> {
 export type Unary<Input, Output> = (
   request: Input,
   call: Call,
-) => Promise<Output | Encoded> | Output | Encoded;
+) => Promise<Output | EncodedResponse> | Output | EncodedResponse;
 export type Streaming<Input, Output> = (
   request: Input,
   call: Call,
-) => AsyncIterable<Output | Encoded>;
-export type Duplex<Input, Output> = (call: Call, answers: Answers<Output>) => Requests<Input>;
+) => AsyncIterable<Output | EncodedResponse>;
+export type Duplex<Input, Output> = (call: Call, answers: ResponseSink<Output>) => RequestHandler<Input>;
 
-interface Described {
+interface MethodInfo {
   readonly service: string;
   readonly name: string;
   readonly input: DescMessage;
@@ -56,7 +56,7 @@ interface Described {
 }
 
 /** A method without its message types, which {@link methodsOf} has checked. */
-export type Method = Described &
+export type Method = MethodInfo &
   (
     | { readonly kind: 'unary'; readonly run: Unary<never, unknown> }
     | { readonly kind: 'streaming'; readonly run: Streaming<never, unknown> }
@@ -74,7 +74,7 @@ export type Handlers<Service extends DescService> = {
 };
 
 /** The handlers that are not derived from the table in `plain-methods.ts`. */
-export type OwnHandlers<Service extends DescService> = Omit<Handlers<Service>, PlainEtcdName>;
+export type CustomHandlers<Service extends DescService> = Omit<Handlers<Service>, PlainEtcdName>;
 
 const kinds = {
   unary: 'unary',

@@ -10,7 +10,7 @@ export interface ReceiveQuotaOptions {
 /** Limits the bytes of incomplete requests on one connection: a client may start thousands and complete none. */
 export class ReceiveQuota {
   readonly #options: ReceiveQuotaOptions;
-  #held = 0;
+  #heldBytes = 0;
 
   constructor(options: ReceiveQuotaOptions) {
     this.#options = options;
@@ -19,14 +19,14 @@ export class ReceiveQuota {
   /** Adds bytes. @throws TableError `too_many_requests` if a limit would be exceeded. */
   hold(bytes: number): void {
     const { bytesMax, all } = this.#options;
-    if (this.#held + bytes > bytesMax || !all.hold(bytes)) {
+    if (this.#heldBytes + bytes > bytesMax || !all.hold(bytes)) {
       throw new TableError('too_many_requests');
     }
-    this.#held += bytes;
+    this.#heldBytes += bytes;
   }
 
   release(bytes: number): void {
-    this.#held -= bytes;
+    this.#heldBytes -= bytes;
     this.#options.all.release(bytes);
   }
 }

@@ -12,8 +12,8 @@ export class SendQuota {
   readonly #options: SendQuotaOptions;
   /** Waiting writes in order, at most one per stream. */
   readonly #waiting = new Set<() => void>();
-  #held = 0;
-  #movedAt = 0;
+  #heldBytes = 0;
+  #progressAt = 0;
 
   constructor(options: SendQuotaOptions) {
     this.#options = options;
@@ -31,7 +31,7 @@ export class SendQuota {
 
   /** False if a response must wait until the client has read earlier responses. */
   get isFree(): boolean {
-    return this.#held < this.#options.bytesMax && this.#waiting.size === 0;
+    return this.#heldBytes < this.#options.bytesMax && this.#waiting.size === 0;
   }
 
   /** Queues `write`, which must call {@link hold} synchronously. */
@@ -45,17 +45,17 @@ export class SendQuota {
 
   /** @param now by `performance.now()`. */
   hold(bytes: number, now: number): void {
-    if (this.#held === 0) this.#movedAt = now;
-    this.#held += bytes;
+    if (this.#heldBytes === 0) this.#progressAt = now;
+    this.#heldBytes += bytes;
     this.#options.all.add(bytes);
   }
 
   release(bytes: number, now: number): void {
-    this.#movedAt = now;
-    this.#held -= bytes;
+    this.#progressAt = now;
+    this.#heldBytes -= bytes;
     this.#options.all.release(bytes);
     for (const write of this.#waiting) {
-      if (this.#held >= this.#options.bytesMax) return;
+      if (this.#heldBytes >= this.#options.bytesMax) return;
       this.#waiting.delete(write);
       write();
     }
@@ -63,6 +63,6 @@ export class SendQuota {
 
   /** Returns how long the client has read none of its pending responses; 0 if no response is pending. */
   stalledMs(now: number): number {
-    return this.#held === 0 ? 0 : now - this.#movedAt;
+    return this.#heldBytes === 0 ? 0 : now - this.#progressAt;
   }
 }

@@ -1,10 +1,10 @@
 import { MessageReader, prefixBytes, writePrefix } from '../../../etcd/messages/message-reader.ts';
 import { grpcCodes } from '../../../etcd/messages/status.ts';
-import { GrowingBytes } from '../../../io/growing-bytes.ts';
+import { GrowableBuffer } from '../../../io/growing-bytes.ts';
 import { decodeRequest, encodeAnswer } from './codec.ts';
 import { joinFrames, sizeOf } from './encoded.ts';
 import { GrpcCall, okTrailers, responseHead } from './grpc-call.ts';
-import type { Answers, Method, Requests } from './method.ts';
+import type { ResponseSink, Method, RequestHandler } from './method.ts';
 
 /** Unread response bytes above which a call pauses. */
 const heldBytesMax = 64 * 1024;
@@ -14,8 +14,8 @@ export class StreamedCall extends GrpcCall {
   /** Responses to send at the end of this event loop iteration. */
   #unsent: Buffer[] = [];
   /** Response bytes that the client has not read yet. */
-  #held = 0;
-  readonly #onRoom = new Set<() => void>();
+  #heldBytes = 0;
+  readonly #onWritable = new Set<() => void>();
   /** Set if the call is bidirectional. */
   #requests: RequestStream | undefined;
 
@@ -41,7 +41,7 @@ export class StreamedCall extends GrpcCall {
   }
 
   protected override release(): void {
-    for (const go of this.#onRoom) go();
+    for (const go of this.#onWritable) go();
     this.#requests?.taker.closed();
   }
 
@@ -50,15 +50,15 @@ export class StreamedCall extends GrpcCall {
       await this.host.sendQuota.all.room(sizeOf(answer));
       // Leaving the loop also ends the generator.
       if (this.isOver) return;
-      if (!this.#send(encodeAnswer(method.output, answer))) await this.#drained();
+      if (!this.#send(encodeAnswer(method.output, answer))) await this.#waitForDrain();
     }
     this.#end();
   }
 
   #runDuplex(method: Method & { kind: 'duplex' }): void {
     const resume = (): void => answers.onRoom();
-    const answers: Answers<unknown> = {
-      hasRoom: () => this.#hasRoom && this.host.sendQuota.all.hasRoom(resume),
+    const answers: ResponseSink<unknown> = {
+      hasRoom: () => this.#canSend && this.host.sendQuota.all.hasRoom(resume),
       onRoom: () => {},
       send: (answer) => {
         try {
@@ -70,12 +70,12 @@ export class StreamedCall extends GrpcCall {
       sendEncoded: (...parts) => this.#sendParts(parts),
       end: (error) => (error === undefined ? this.#end() : this.fail(error)),
     };
-    this.#onRoom.add(resume);
+    this.#onWritable.add(resume);
     this.#requests = {
       method,
       taker: method.run(this, answers),
       reader: new MessageReader(this.host.setup.requestBytesMax),
-      unread: new GrowingBytes(),
+      unread: new GrowableBuffer(),
       hasEnded: false,
       isBusy: false,
     };
@@ -100,7 +100,7 @@ export class StreamedCall extends GrpcCall {
       this.hold(reader.held);
       for (const message of messages) {
         // Handle no further request until the client has read its responses.
-        await this.#drained();
+        await this.#waitForDrain();
         if (this.isOver) return;
         counts.receivedBytes += message.length;
         await taker.take(decodeRequest(method.input, message));
@@ -112,14 +112,14 @@ export class StreamedCall extends GrpcCall {
   }
 
   /** Resolves when more responses can be sent, or when the call is over. */
-  #drained(): Promise<void> {
-    if (this.isOver || this.#hasRoom) return Promise.resolve();
+  #waitForDrain(): Promise<void> {
+    if (this.isOver || this.#canSend) return Promise.resolve();
     return new Promise((resolve) => {
       const go = (): void => {
-        this.#onRoom.delete(go);
+        this.#onWritable.delete(go);
         resolve();
       };
-      this.#onRoom.add(go);
+      this.#onWritable.add(go);
     });
   }
 
@@ -127,7 +127,7 @@ export class StreamedCall extends GrpcCall {
   #send(frame: Buffer): boolean {
     if (this.isOver) return false;
     this.#add(frame);
-    return this.#hasRoom;
+    return this.#canSend;
   }
 
   /** Sends a message given in parts, which {@link flush} concatenates. */
@@ -144,12 +144,12 @@ export class StreamedCall extends GrpcCall {
   #add(bytes: Buffer): void {
     if (this.#unsent.length === 0) queueMicrotask(() => this.flush());
     this.#unsent.push(bytes);
-    this.#held += bytes.length;
+    this.#heldBytes += bytes.length;
     this.host.sendQuota.hold(bytes.length, performance.now());
   }
 
-  get #hasRoom(): boolean {
-    return this.#held < (this.host.sendQuota.isOpen ? heldBytesMax : 1);
+  get #canSend(): boolean {
+    return this.#heldBytes < (this.host.sendQuota.isOpen ? heldBytesMax : 1);
   }
 
   /** Sends all queued responses in one HTTP/2 frame: a frame costs as much as a hundred small responses. */
@@ -161,9 +161,9 @@ export class StreamedCall extends GrpcCall {
     const all = joinFrames(frames);
     this.host.setup.counts.sentBytes += all.length;
     this.stream.write(all, () => {
-      this.#held -= all.length;
+      this.#heldBytes -= all.length;
       this.host.sendQuota.release(all.length, performance.now());
-      if (this.#hasRoom) for (const go of this.#onRoom) go();
+      if (this.#canSend) for (const go of this.#onWritable) go();
     });
   }
 
@@ -179,9 +179,9 @@ export class StreamedCall extends GrpcCall {
 /** The requests of a bidirectional stream, and their handler. */
 interface RequestStream {
   readonly method: Method;
-  readonly taker: Requests<never>;
+  readonly taker: RequestHandler<never>;
   readonly reader: MessageReader;
-  readonly unread: GrowingBytes;
+  readonly unread: GrowableBuffer;
   hasEnded: boolean;
   /** Whether a request is being handled; the next request waits. */
   isBusy: boolean;

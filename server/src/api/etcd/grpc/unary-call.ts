@@ -2,7 +2,7 @@ import { TableError } from '@lockstep/client/protocol';
 import { grpcCodes } from '../../../etcd/messages/status.ts';
 import { largeBytes } from '../../unread-bytes.ts';
 import { encodeAnswer } from './codec.ts';
-import { Encoded } from './encoded.ts';
+import { EncodedResponse } from './encoded.ts';
 import { GrpcCall, okTrailers, responseHead } from './grpc-call.ts';
 import type { Method } from './method.ts';
 
@@ -48,7 +48,7 @@ export class UnaryCall extends GrpcCall {
   #answer(method: Method, answer: unknown): void {
     if (this.isOver) return;
     const { sendQuota, setup } = this.host;
-    const bytes = answer instanceof Encoded ? answer.size : 0;
+    const bytes = answer instanceof EncodedResponse ? answer.size : 0;
     const kept = setup.waitingReplies?.bytes ?? 0;
     const isFull =
       !sendQuota.isOpen ||
@@ -63,12 +63,12 @@ export class UnaryCall extends GrpcCall {
       this.#quota = sendQuota;
       this.#keep(bytes);
     }
-    if (answer instanceof Encoded && answer.inTurns !== undefined) {
+    if (answer instanceof EncodedResponse && answer.inTurns !== undefined) {
       this.#sendLarge(method, answer).catch((error: unknown) => this.fail(error));
     } else this.#send(method, answer);
   }
 
-  async #sendLarge(method: Method, answer: Encoded): Promise<void> {
+  async #sendLarge(method: Method, answer: EncodedResponse): Promise<void> {
     await this.host.sendQuota.all.room(answer.size);
     if (!this.isOver) this.#send(method, answer);
   }
@@ -87,12 +87,12 @@ export class UnaryCall extends GrpcCall {
     this.#waiting = undefined;
     // When a connection closes, its first closed stream releases quota to other streams of the same connection.
     if (this.isOver || this.stream.isOver) return;
-    if (answer instanceof Encoded && answer.inTurns !== undefined) {
+    if (answer instanceof EncodedResponse && answer.inTurns !== undefined) {
       void this.#writeLarge(method, answer);
     } else this.#writeNow(method, answer);
   }
 
-  async #writeLarge(method: Method, answer: Encoded): Promise<void> {
+  async #writeLarge(method: Method, answer: EncodedResponse): Promise<void> {
     const sendQuota = this.#quota;
     // Other responses of the connection must not be encoded meanwhile.
     sendQuota.hold(answer.size, performance.now());

@@ -5,11 +5,11 @@ import type { Caller } from '../../../service/caller.ts';
 import { largeBytes, type UnreadBytes } from '../../unread-bytes.ts';
 import type { CallCounts, CallTally } from '../grpc/call-counts.ts';
 import { timeoutMsOf } from '../grpc/deadline.ts';
-import { Encoded, sizeOf } from '../grpc/encoded.ts';
-import type { Answers, Call, Method, Requests } from '../grpc/method.ts';
+import { EncodedResponse, sizeOf } from '../grpc/encoded.ts';
+import type { ResponseSink, Call, Method, RequestHandler } from '../grpc/method.ts';
 import { decodeJson, encodeJson, jsonOfBytes } from './json-codec.ts';
 
-export interface CallOutlet {
+export interface CallSink {
   /** False while the client must read responses before more are written. */
   readonly hasRoom: boolean;
   /** Sends the only response of a unary call. */
@@ -35,21 +35,21 @@ export class GatewayCall implements Call {
   readonly metadata: (name: string) => string | undefined;
   readonly #method: Method;
   readonly #setup: GatewayCallSetup;
-  readonly #outlet: CallOutlet;
+  readonly #sink: CallSink;
   readonly #tally: CallTally;
-  #requests: Requests<never> | undefined;
-  #answers: Answers<unknown> | undefined;
+  #requests: RequestHandler<never> | undefined;
+  #answers: ResponseSink<unknown> | undefined;
   #abort: AbortController | undefined;
   #deadline: NodeJS.Timeout | undefined;
-  #whenRoom: (() => void)[] = [];
+  #onWritable: (() => void)[] = [];
   #hasRun = false;
   #isOver = false;
   #caller: Caller | undefined;
 
-  constructor(method: Method, setup: GatewayCallSetup, outlet: CallOutlet) {
+  constructor(method: Method, setup: GatewayCallSetup, outlet: CallSink) {
     this.#method = method;
     this.#setup = setup;
-    this.#outlet = outlet;
+    this.#sink = outlet;
     this.metadata = setup.metadata;
     this.#tally = setup.counts.start(method);
   }
@@ -73,7 +73,7 @@ export class GatewayCall implements Call {
   begin(): void {
     try {
       const ms = timeoutMs(this.metadata('grpc-timeout'));
-      if (ms !== undefined) this.#deadline = setTimeout(() => this.fail(late()), ms);
+      if (ms !== undefined) this.#deadline = setTimeout(() => this.fail(deadlineError()), ms);
       if (this.#method.kind === 'duplex') this.#runDuplex(this.#method);
     } catch (error) {
       this.fail(error);
@@ -88,7 +88,7 @@ export class GatewayCall implements Call {
       this.#setup.counts.receivedBytes += text.length;
       if (method.kind === 'duplex') {
         // Handle no further request until the client has read its responses.
-        if (!this.#outlet.hasRoom) await this.#room();
+        if (!this.#sink.hasRoom) await this.#waitForDrain();
         await this.#requests?.take(decodeJson(method.input, text));
       } else if (!this.#hasRun) {
         this.#hasRun = true;
@@ -108,30 +108,30 @@ export class GatewayCall implements Call {
   }
 
   closed(): void {
-    this.#over(grpcCodes.canceled);
+    this.#finish(grpcCodes.canceled);
   }
 
   /** Called when {@link CallSink.canSend} is true again. */
   drained(): void {
-    for (const go of this.#whenRoom.splice(0)) go();
+    for (const go of this.#onWritable.splice(0)) go();
     if (!this.#isOver) this.#answers?.onRoom();
   }
 
   fail(thrown: unknown): void {
     if (this.#isOver) return;
     const error = thrown instanceof GrpcError ? thrown : this.#setup.failure(thrown);
-    this.#over(error.code);
-    this.#outlet.fail(error);
+    this.#finish(error.code);
+    this.#sink.fail(error);
   }
 
-  #over(code: number): void {
+  #finish(code: number): void {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#tally.ended(code);
     clearTimeout(this.#deadline);
     this.#abort?.abort();
     this.#requests?.closed();
-    for (const go of this.#whenRoom.splice(0)) go();
+    for (const go of this.#onWritable.splice(0)) go();
   }
 
   async #answer(answer: unknown): Promise<void> {
@@ -140,24 +140,24 @@ export class GatewayCall implements Call {
     if (unread.isUsedUp && size >= largeBytes) throw new TableError('too_many_requests');
     await unread.room(size);
     if (this.#isOver) return;
-    const inTurns = answer instanceof Encoded ? answer.inTurns : undefined;
+    const inTurns = answer instanceof EncodedResponse ? answer.inTurns : undefined;
     const json = inTurns ? await inTurns.json() : encodeJson(this.#method.output, answer);
     if (this.#isOver) return;
-    this.#over(grpcCodes.ok);
+    this.#finish(grpcCodes.ok);
     this.#setup.counts.sentBytes += json.length;
-    this.#outlet.answer(json);
+    this.#sink.answer(json);
   }
 
   #result(json: string): void {
     if (this.#isOver) return;
     this.#setup.counts.sentBytes += json.length;
-    this.#outlet.result(json);
+    this.#sink.result(json);
   }
 
   #end(): void {
     if (this.#isOver) return;
-    this.#over(grpcCodes.ok);
-    this.#outlet.end();
+    this.#finish(grpcCodes.ok);
+    this.#sink.end();
   }
 
   async #runStreaming(method: Method & { kind: 'streaming' }, request: never): Promise<void> {
@@ -166,13 +166,13 @@ export class GatewayCall implements Call {
       // Returning from the loop also closes the generator.
       if (this.#isOver) return;
       this.#result(encodeJson(method.output, answer));
-      if (!this.#outlet.hasRoom) await this.#room();
+      if (!this.#sink.hasRoom) await this.#waitForDrain();
     }
     this.#end();
   }
 
   #runDuplex(method: Method & { kind: 'duplex' }): void {
-    const outlet = this.#outlet;
+    const outlet = this.#sink;
     const send = (encode: () => string): void => {
       try {
         if (!this.#isOver) this.#result(encode());
@@ -184,7 +184,7 @@ export class GatewayCall implements Call {
     const resume = (): void => {
       if (!this.#isOver) answers.onRoom();
     };
-    const answers: Answers<unknown> = {
+    const answers: ResponseSink<unknown> = {
       hasRoom: () => outlet.hasRoom && unread.hasRoom(resume),
       onRoom: () => {},
       send: (answer) => send(() => encodeJson(method.output, answer)),
@@ -198,15 +198,15 @@ export class GatewayCall implements Call {
   }
 
   /** Resolves when more responses can be written, or when the call is over. */
-  #room(): Promise<void> {
+  #waitForDrain(): Promise<void> {
     return new Promise((resolve) => {
       if (this.#isOver) resolve();
-      else this.#whenRoom.push(resolve);
+      else this.#onWritable.push(resolve);
     });
   }
 }
 
-function late(): GrpcError {
+function deadlineError(): GrpcError {
   return new GrpcError(grpcCodes.deadlineExceeded, 'context deadline exceeded');
 }
 

@@ -4,7 +4,7 @@ import type { WebSocket } from 'ws';
 import type { GrpcError } from '../../../etcd/messages/status.ts';
 import { UnreadShare } from '../../unread-bytes.ts';
 import type { Method } from '../grpc/method.ts';
-import { type CallOutlet, GatewayCall, type GatewayCallSetup } from './gateway-call.ts';
+import { type CallSink, GatewayCall, type GatewayCallSetup } from './gateway-call.ts';
 import { errorBody, errorLine } from './http-status.ts';
 import { type JsonLimits, JsonReader } from './json-reader.ts';
 
@@ -21,7 +21,7 @@ export interface SocketTimeouts {
 }
 
 /** A call over one WebSocket; as in etcd's gateway, each frame contains a message. */
-export class SocketCall implements CallOutlet {
+export class SocketCall implements CallSink {
   readonly #webSocket: WebSocket;
   readonly #socket: Duplex;
   readonly #call: GatewayCall;

@@ -70,7 +70,7 @@ export class EtcdGateway {
       const method = this.#methodAt(request.url);
       if (request.method !== 'POST') {
         response.setHeader('allow', 'POST');
-        sendBody(response, 405, errorBody(notPosted(request)));
+        sendBody(response, 405, errorBody(methodNotAllowed(request)));
         return;
       }
       const call = new HttpCall({ request, response }, method, this.#setup(request));
@@ -170,7 +170,7 @@ export class EtcdGateway {
   }
 }
 
-function notPosted({ method, url }: IncomingMessage): GrpcError {
+function methodNotAllowed({ method, url }: IncomingMessage): GrpcError {
   return new GrpcError(
     grpcCodes.unimplemented,
     `Method Not Allowed: use POST instead of ${method} for ${url?.split('?', 1)[0]}`,

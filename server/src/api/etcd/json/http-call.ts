@@ -3,7 +3,7 @@ import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import { closeAfterwards, droppedBytesMax, streamHeaders } from '../../http-headers.ts';
 import { UnreadShare } from '../../unread-bytes.ts';
 import type { Method } from '../grpc/method.ts';
-import { type CallOutlet, GatewayCall, type GatewayCallSetup } from './gateway-call.ts';
+import { type CallSink, GatewayCall, type GatewayCallSetup } from './gateway-call.ts';
 import { errorBody, errorLine, httpStatusOf } from './http-status.ts';
 import { type JsonLimits, JsonReader } from './json-reader.ts';
 
@@ -32,7 +32,7 @@ export function sendFailure(response: ServerResponse, error: GrpcError): void {
   sendBody(response, status, errorBody(error));
 }
 
-export class HttpCall implements CallOutlet {
+export class HttpCall implements CallSink {
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;
   readonly #call: GatewayCall;
@@ -183,7 +183,7 @@ export class HttpCall implements CallOutlet {
     }
     if (wrong !== undefined) throw wrong;
     if (value !== undefined) return this.#call.take(value);
-    if (this.#reader.isInside) throw cutShort();
+    if (this.#reader.isInside) throw truncatedBodyError();
     return this.#call.ended();
   }
 
@@ -194,7 +194,7 @@ export class HttpCall implements CallOutlet {
         if (this.#call.isOver) return;
       }
     }
-    if (this.#reader.isInside) throw cutShort();
+    if (this.#reader.isInside) throw truncatedBodyError();
     await this.#call.ended();
   }
 
@@ -204,7 +204,7 @@ export class HttpCall implements CallOutlet {
   }
 }
 
-function cutShort(): GrpcError {
+function truncatedBodyError(): GrpcError {
   return new GrpcError(
     grpcCodes.invalidArgument,
     'the request body is not valid JSON: unexpected EOF',

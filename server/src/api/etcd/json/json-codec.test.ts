@@ -22,7 +22,7 @@ import {
 import { arrayOf } from '../../../etcd/messages/scalars.ts';
 import { frameOf } from '../grpc/encoded.ts';
 import { headerOf } from '../messages/header.ts';
-import { encodeLeasesInChunks, leaseKeysInTurns } from '../messages/long-lists.ts';
+import { encodeLeasesInChunks, encodeLeaseKeysInChunks } from '../messages/long-lists.ts';
 import { encodeRange } from '../messages/replies.ts';
 import { decodeJson, encodeJson, jsonOfBytes } from './json-codec.ts';
 
@@ -155,7 +155,7 @@ test('long lists of leases and of their keys are encoded in several turns to the
   for (const [inTurns, schema, message] of [
     [encodeLeasesInChunks(ids, header), LeaseLeasesResponseSchema, leases],
     [
-      leaseKeysInTurns('-7', lease, header),
+      encodeLeaseKeysInChunks('-7', lease, header),
       LeaseTimeToLiveResponseSchema,
       { ...keys, header: headerOf(header) },
     ],

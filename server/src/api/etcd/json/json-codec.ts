@@ -23,7 +23,7 @@ import { isObject, messageOf } from '@lockstep/client/internal/base';
 import { closingQuote, jsonRefusal } from '@lockstep/client/protocol';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import { recursionLimit } from '../grpc/codec.ts';
-import { Encoded } from '../grpc/encoded.ts';
+import { EncodedResponse } from '../grpc/encoded.ts';
 
 /**
  * Parses a request. Ignores unknown fields, as etcd does.
@@ -31,15 +31,15 @@ import { Encoded } from '../grpc/encoded.ts';
  */
 export function decodeJson(input: DescMessage, text: string): never {
   const refusal = jsonRefusal(text);
-  if (refusal !== undefined) throw invalid(`the request body was rejected: ${refusal}`);
+  if (refusal !== undefined) throw invalidRequest(`the request body was rejected: ${refusal}`);
   let json: JsonValue;
   try {
-    json = JSON.parse(exactNumbers(text)) as JsonValue;
+    json = JSON.parse(quoteLongNumbers(text)) as JsonValue;
   } catch (error) {
-    throw invalid(`the request body is not valid JSON: ${messageOf(error)}`);
+    throw invalidRequest(`the request body is not valid JSON: ${messageOf(error)}`);
   }
   if (!isObject(json)) {
-    throw invalid(
+    throw invalidRequest(
       `the request body must be a JSON object of type ${input.typeName}, for example {"key":"aGk="}`,
     );
   }
@@ -47,12 +47,12 @@ export function decodeJson(input: DescMessage, text: string): never {
     // The caller passes the message to the method whose request type `input` describes.
     return fromJson(input, knownFields(input, json), { recursionLimit }) as never;
   } catch (error) {
-    throw invalid(messageOf(error));
+    throw invalidRequest(messageOf(error));
   }
 }
 
 export function encodeJson(output: DescMessage, answer: unknown): string {
-  if (answer instanceof Encoded) return jsonOfBytes(output, answer.bytes);
+  if (answer instanceof EncodedResponse) return jsonOfBytes(output, answer.bytes);
   const message = create(output, answer as MessageInitShape<DescMessage>);
   return JSON.stringify(jsonOf(reflect(output, message)));
 }
@@ -114,7 +114,7 @@ function knownValue(message: DescMessage, value: JsonValue): JsonValue {
 const longNumber = /(?<![\d.eE+])-?\d{16,}(?![\d.eE])/g;
 
 /** Puts long numbers, such as lease ids, in quotes, so that `JSON.parse` does not round them. */
-function exactNumbers(text: string): string {
+function quoteLongNumbers(text: string): string {
   longNumber.lastIndex = 0;
   if (!longNumber.test(text)) return text;
   const parts: string[] = [];
@@ -129,6 +129,6 @@ function exactNumbers(text: string): string {
   }
 }
 
-function invalid(message: string): GrpcError {
+function invalidRequest(message: string): GrpcError {
   return new GrpcError(grpcCodes.invalidArgument, message);
 }

@@ -1,5 +1,5 @@
 import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
-import { GrowingBytes } from '../../../io/growing-bytes.ts';
+import { GrowableBuffer } from '../../../io/growing-bytes.ts';
 import type { ByteBudget } from '../../byte-budget.ts';
 
 const decoder = new TextDecoder('utf-8', { fatal: true });
@@ -20,7 +20,7 @@ export interface JsonLimits {
 export class JsonReader {
   readonly #bytesMax: number;
   readonly #unfinished: ByteBudget;
-  readonly #begun = new GrowingBytes();
+  readonly #partial = new GrowableBuffer();
   #depth = 0;
   #isInString = false;
   #isEscaped = false;
@@ -31,7 +31,7 @@ export class JsonReader {
   }
 
   get isInside(): boolean {
-    return this.#begun.length > 0;
+    return this.#partial.length > 0;
   }
 
   /**
@@ -76,8 +76,8 @@ export class JsonReader {
   }
 
   #take(): Buffer {
-    this.#unfinished.release(this.#begun.length);
-    return this.#begun.take();
+    this.#unfinished.release(this.#partial.length);
+    return this.#partial.take();
   }
 
   #whole(last: Buffer): string {
@@ -94,7 +94,7 @@ export class JsonReader {
   }
 
   #keep(part: Buffer): void {
-    if (this.#begun.length + part.length > this.#bytesMax) {
+    if (this.#partial.length + part.length > this.#bytesMax) {
       throw new GrpcError(
         grpcCodes.resourceExhausted,
         `the JSON request exceeds the limit of ${this.#bytesMax} bytes`,
@@ -103,7 +103,7 @@ export class JsonReader {
     if (!this.#unfinished.hold(part.length)) {
       throw new GrpcError(grpcCodes.resourceExhausted, 'etcdserver: too many requests');
     }
-    this.#begun.add(part);
+    this.#partial.add(part);
   }
 }
 

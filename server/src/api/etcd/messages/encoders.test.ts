@@ -28,9 +28,9 @@ import {
 import { arrayOf } from '../../../etcd/messages/scalars.ts';
 import type { KeyValue, TxnOperationReply, TxnReply, WatchEvent } from '../../../store.ts';
 import { headerField, headerOf } from './header.ts';
-import { rangeInTurns } from './long-lists.ts';
+import { encodeRangeInChunks } from './long-lists.ts';
 import { encodeRange, encodeReply } from './replies.ts';
-import { answerWith, eventsOf, fragmentsOf } from './watch-encoder.ts';
+import { batchResponse, eventsOf, fragmentsOf } from './watch-encoder.ts';
 
 const count = fc.oneof(fc.constant(0), fc.nat(300), fc.maxSafeNat());
 const id = fc.bigInt({ min: 1n, max: 2n ** 64n - 1n }).map(String);
@@ -111,7 +111,7 @@ test('a large range is encoded in several turns to the same bytes', async () => 
   const kvs = fc.sample(pair, 2_000);
   const range = { kvs, more: true, count: 9_999 };
   const head = { clusterId: '1', memberId: '2', revision: 3, term: 4 };
-  const frame = await rangeInTurns(range, head).frame();
+  const frame = await encodeRangeInChunks(range, head).frame();
   assert.deepEqual(frame, encodeRange(range, head).frame);
 });
 
@@ -137,7 +137,7 @@ test('answerWith writes the same bytes as the protobuf library, regardless of it
           watchId: BigInt(watchId),
           events,
         });
-        const answer = answerWith(delivered, watchId, () => headerField(head));
+        const answer = batchResponse(delivered, watchId, () => headerField(head));
         assert.deepEqual(answer.bytes, expected);
       }
     }),

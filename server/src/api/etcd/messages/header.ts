@@ -9,20 +9,20 @@ export function headerOf(header: Header): MessageInitShape<typeof ResponseHeader
   return { clusterId, memberId, revision: BigInt(revision), raftTerm: BigInt(term) };
 }
 
-let known = { clusterId: '', memberId: '', written: Buffer.alloc(0) };
+let cachedIds = { clusterId: '', memberId: '', written: Buffer.alloc(0) };
 
 /**
  * Returns the encoded cluster and member ids of a header. The ids are cached, since encoding 64-bit numbers is slow and
  * a process has one member.
  */
 function idsOf({ clusterId, memberId }: Header): Buffer {
-  if (known.clusterId !== clusterId || known.memberId !== memberId) {
+  if (cachedIds.clusterId !== clusterId || cachedIds.memberId !== memberId) {
     const writer = new ProtoWriter(32);
     writer.big(1, BigInt(clusterId));
     writer.big(2, BigInt(memberId));
-    known = { clusterId, memberId, written: Buffer.from(writer.finish()) };
+    cachedIds = { clusterId, memberId, written: Buffer.from(writer.finish()) };
   }
-  return known.written;
+  return cachedIds.written;
 }
 
 /** Writes the header as the first field of a response. */

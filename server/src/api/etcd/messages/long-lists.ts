@@ -8,7 +8,7 @@ import { prefixBytes, writePrefix } from '../../../etcd/messages/message-reader.
 import { writeNested } from '../../../etcd/messages/proto-form.ts';
 import { ProtoWriter } from '../../../etcd/messages/proto-writer.ts';
 import type { KeyValue, LeaseTimeToLiveReply, RangeReply } from '../../../store.ts';
-import type { InTurns } from '../grpc/encoded.ts';
+import type { IncrementalEncoder } from '../grpc/encoded.ts';
 import { writeHeader } from './header.ts';
 
 /** Encoding this many bytes takes about a millisecond. */
@@ -31,7 +31,7 @@ interface LongList<Item> {
 }
 
 /** Encodes the response of a large range. */
-export function rangeInTurns({ kvs, more, count }: RangeReply, header: Header): InTurns {
+export function encodeRangeInChunks({ kvs, more, count }: RangeReply, header: Header): IncrementalEncoder {
   return inTurns(header, {
     items: kvs,
     size: ({ key, value }) => key.length + value.length,
@@ -47,7 +47,7 @@ export function rangeInTurns({ kvs, more, count }: RangeReply, header: Header): 
 }
 
 /** Encodes the response of Lease.LeaseLeases. */
-export function encodeLeasesInChunks(ids: readonly LeaseId[], header: Header): InTurns {
+export function encodeLeasesInChunks(ids: readonly LeaseId[], header: Header): IncrementalEncoder {
   return inTurns(header, {
     items: ids,
     size: () => 0,
@@ -63,11 +63,11 @@ export function encodeLeasesInChunks(ids: readonly LeaseId[], header: Header): I
 }
 
 /** Encodes the response of Lease.LeaseTimeToLive for a lease that exists and has keys. */
-export function leaseKeysInTurns(
+export function encodeLeaseKeysInChunks(
   id: LeaseId,
   { ttl, grantedTtl, keys }: LeaseTimeToLiveReply,
   header: Header,
-): InTurns {
+): IncrementalEncoder {
   const ttlJson = ttl === 0 ? '' : `"TTL":"${ttl}",`;
   return inTurns<ByteString>(header, {
     items: keys,
@@ -84,7 +84,7 @@ export function leaseKeysInTurns(
   });
 }
 
-function inTurns<Item>(header: Header, list: LongList<Item>): InTurns {
+function inTurns<Item>(header: Header, list: LongList<Item>): IncrementalEncoder {
   const { items } = list;
   let size = items.length * itemBytesMax;
   for (const item of items) size += list.size(item);

@@ -11,29 +11,29 @@ import { writeFields, writeNested } from '../../../etcd/messages/proto-form.ts';
 import { ProtoWriter } from '../../../etcd/messages/proto-writer.ts';
 import type { KeyValue, RangeReply, TxnReply } from '../../../store.ts';
 import { largeBytes } from '../../unread-bytes.ts';
-import { Encoded } from '../grpc/encoded.ts';
+import { EncodedResponse } from '../grpc/encoded.ts';
 import { writeHeader } from './header.ts';
-import { rangeInTurns } from './long-lists.ts';
+import { encodeRangeInChunks } from './long-lists.ts';
 
 export function encodeReply<Type extends OperationType>(
   type: Type,
   reply: ReplyTo<Type>,
   header: Header,
-): Encoded {
-  return new Encoded(() => encode(header, (writer) => writeReply(writer, type, reply)));
+): EncodedResponse {
+  return new EncodedResponse(() => encode(header, (writer) => writeReply(writer, type, reply)));
 }
 
 /** A large range is encoded over many event loop iterations. */
-export function encodeRange(reply: RangeReply, header: Header): Encoded {
+export function encodeRange(reply: RangeReply, header: Header): EncodedResponse {
   let size = 0;
   for (const { key, value } of reply.kvs) size += key.length + value.length;
   const write = (): Buffer => encode(header, (writer) => writeReply(writer, 'range', reply));
-  return new Encoded(write, size, size >= largeBytes ? rangeInTurns(reply, header) : undefined);
+  return new EncodedResponse(write, size, size >= largeBytes ? encodeRangeInChunks(reply, header) : undefined);
 }
 
 /** Encodes a part of a streamed range. Only the last part has a header, as in etcd. */
-export function encodeRangePart(reply: RangeReply, header?: Header): Encoded {
-  return new Encoded(() => {
+export function encodeRangePart(reply: RangeReply, header?: Header): EncodedResponse {
+  return new EncodedResponse(() => {
     const writer = new ProtoWriter();
     const start = writer.begin(1);
     if (header !== undefined) writeHeader(writer, header);
@@ -44,9 +44,9 @@ export function encodeRangePart(reply: RangeReply, header?: Header): Encoded {
 }
 
 /** Encodes the leader of an election. */
-export function encodeLeader(kv: KeyValue, header: Header): Encoded {
+export function encodeLeader(kv: KeyValue, header: Header): EncodedResponse {
   const write = (writer: ProtoWriter): void => writeNested(writer, 2, keyValueMessage, kv);
-  return new Encoded(() => encode(header, write), kv.value.length);
+  return new EncodedResponse(() => encode(header, write), kv.value.length);
 }
 
 function encode(header: Header, write: (writer: ProtoWriter) => void): Buffer {

@@ -3,7 +3,7 @@ import { eventMessage, keyValueMessage } from '../../../core/messages/requests.t
 import { writeFields } from '../../../etcd/messages/proto-form.ts';
 import { ProtoWriter } from '../../../etcd/messages/proto-writer.ts';
 import type { WatchBatch } from '../../../store.ts';
-import { Encoded } from '../grpc/encoded.ts';
+import { EncodedResponse } from '../grpc/encoded.ts';
 
 export interface WatchAnswer {
   readonly watchId: number;
@@ -26,14 +26,14 @@ export function answerFields(answer: WatchAnswer): Buffer {
   return writer.finish();
 }
 
-const written = new WeakMap<WatchBatch, Buffer>();
+const encodedEvents = new WeakMap<WatchBatch, Buffer>();
 
 /** Encodes the events of a revision, once for all connections. */
 export function eventsOf(batch: WatchBatch): Buffer {
-  let events = written.get(batch);
+  let events = encodedEvents.get(batch);
   if (events === undefined) {
     [events = Buffer.alloc(0)] = fragmentsOf(batch, Number.POSITIVE_INFINITY);
-    written.set(batch, events);
+    encodedEvents.set(batch, events);
   }
   return events;
 }
@@ -62,17 +62,17 @@ export function fragmentsOf({ events }: WatchBatch, bytesMax: number): Buffer[] 
 }
 
 let last:
-  | { readonly batch: WatchBatch; readonly watchId: number; readonly answer: Encoded }
+  | { readonly batch: WatchBatch; readonly watchId: number; readonly answer: EncodedResponse }
   | undefined;
 
 /**
  * Returns the response that sends a batch to a watch. Caches the last response: most connections have a single watch
  * with the same id, so consecutive responses are usually equal.
  */
-export function answerWith(batch: WatchBatch, watchId: number, header: () => Buffer): Encoded {
+export function batchResponse(batch: WatchBatch, watchId: number, header: () => Buffer): EncodedResponse {
   if (last?.batch !== batch || last.watchId !== watchId) {
     const parts = [header(), answerFields({ watchId }), eventsOf(batch)];
-    last = { batch, watchId, answer: new Encoded(() => Buffer.concat(parts)) };
+    last = { batch, watchId, answer: new EncodedResponse(() => Buffer.concat(parts)) };
   }
   return last.answer;
 }

@@ -15,7 +15,7 @@ import { kvHandlers } from './kv.ts';
 import { leaseHandlers } from './lease.ts';
 import { lockHandlers } from './lock.ts';
 import { maintenanceHandlers } from './maintenance.ts';
-import { handlersFromRows } from './plain.ts';
+import { deriveHandlers } from './plain.ts';
 import { reflectionHandlers } from './reflection.ts';
 import { watchHandlers } from './watch.ts';
 
@@ -35,7 +35,7 @@ export function etcdMethods(service: Service, urls: MemberUrls): readonly Method
     ServerReflectionAlpha,
   ];
   const reflection = reflectionHandlers(all);
-  const plain = handlersFromRows(service, urls);
+  const plain = deriveHandlers(service, urls);
   return [
     ...methodsOf(KV, kvHandlers(service)),
     ...methodsOf(Watch, watchHandlers(service)),

@@ -7,11 +7,11 @@ import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import { anyone } from '../../../service/caller.ts';
 import type { Service } from '../../../service/service.ts';
 import type { AuthPermission, KeyRange, NewPassword, Stamped } from '../../../store.ts';
-import type { OwnHandlers } from '../grpc/method.ts';
+import type { CustomHandlers } from '../grpc/method.ts';
 import { headerOf } from '../messages/header.ts';
 import { rangeOf } from '../messages/requests.ts';
 
-export function authHandlers(service: Service): OwnHandlers<typeof Auth> {
+export function authHandlers(service: Service): CustomHandlers<typeof Auth> {
   const changed = ({ stamp }: Stamped<object>) => ({ header: headerOf(service.header(stamp)) });
   return {
     authStatus: async () => {

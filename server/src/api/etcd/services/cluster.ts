@@ -3,7 +3,7 @@ import { type MemberInfo, TableError } from '@lockstep/client/protocol';
 import type { Cluster, MemberSchema } from '../../../etcd/gen/rpc_pb.ts';
 import type { Service } from '../../../service/service.ts';
 import type { MemberChanged, Stamped } from '../../../store.ts';
-import type { OwnHandlers } from '../grpc/method.ts';
+import type { CustomHandlers } from '../grpc/method.ts';
 import { headerOf } from '../messages/header.ts';
 
 export type Scheme = 'http' | 'https';
@@ -20,8 +20,8 @@ export interface MemberUrls {
 }
 
 /** etcd's Cluster service. Every added member starts as a learner; in etcd, only with `isLearner`. */
-export function clusterHandlers(service: Service, urls: MemberUrls): OwnHandlers<typeof Cluster> {
-  const memberOf = memberIn(urls);
+export function clusterHandlers(service: Service, urls: MemberUrls): CustomHandlers<typeof Cluster> {
+  const memberOf = memberConverter(urls);
   const changed = ({ members, stamp }: Stamped<MemberChanged>) => ({
     header: headerOf(service.header(stamp)),
     members: members.map(memberOf),
@@ -48,7 +48,7 @@ function addressOf(urls: readonly string[]): string {
 }
 
 /** Returns a function that converts a member to etcd's message, which has URLs instead of addresses. */
-export function memberIn({ clientScheme, peerScheme, gateway }: MemberUrls) {
+export function memberConverter({ clientScheme, peerScheme, gateway }: MemberUrls) {
   const urls = (address: string, scheme: Scheme): string[] =>
     address === '' ? [] : [`${scheme}://${address}`];
   return (member: MemberInfo): MessageInitShape<typeof MemberSchema> => ({

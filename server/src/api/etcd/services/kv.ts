@@ -22,7 +22,7 @@ import {
 } from '../messages/requests.ts';
 
 /** Chunk size of a streamed range, in bytes of keys and values. */
-const pieceBytes = 256 * 1024;
+const chunkBytes = 256 * 1024;
 
 export function kvHandlers(service: Service): Handlers<typeof KV> {
   return {
@@ -35,7 +35,7 @@ export function kvHandlers(service: Service): Handlers<typeof KV> {
       );
       return encodeRange(reply, service.header(reply.stamp));
     },
-    rangeStream: (message, { caller }) => pieces(service, caller, message),
+    rangeStream: (message, { caller }) => rangeChunks(service, caller, message),
     put: async (message, { caller }) => {
       const request = putRequestOf(message);
       const reply = await service.run('kv.put', caller, request);
@@ -69,7 +69,7 @@ function optionsOf({ serializable }: RangeMessage): ReadOptions {
  * Yields a range in chunks, all at the same revision. Only the last has `header`, `more` and
  * `count`, as in etcd.
  */
-async function* pieces(service: Service, caller: Caller, message: RangeMessage) {
+async function* rangeChunks(service: Service, caller: Caller, message: RangeMessage) {
   refuseUnstreamable(message);
   const request = rangeRequestOf(message);
   const options = optionsOf(message);
@@ -93,7 +93,7 @@ async function* pieces(service: Service, caller: Caller, message: RangeMessage) 
       revision,
       limit: Number.isFinite(left) ? left : 0,
       keysOnly: request.keysOnly,
-      bytesMax: pieceBytes,
+      bytesMax: chunkBytes,
     };
     // Once the member has applied the revision, it can read locally.
     const local = { serializable: true, minRevision: isFirst ? revision : 0 };

@@ -4,7 +4,7 @@ import type { LeaseKeepAliveRequest } from '../../../etcd/gen/rpc_pb.ts';
 import { anyone } from '../../../service/caller.ts';
 import type { Service } from '../../../service/service.ts';
 import type { LeaseRequest } from '../../../store.ts';
-import type { Answers, Call } from '../grpc/method.ts';
+import type { ResponseSink, Call } from '../grpc/method.ts';
 import { leaseHandlers } from './lease.ts';
 
 const header = { clusterId: '1', memberId: '1', revision: 1, term: 1 };
@@ -26,7 +26,7 @@ class RenewalStream {
     const answers = {
       send: ({ ID }: { ID?: string }) => this.sent.push(`${ID}`),
       end: (error?: Error) => this.sent.push(error?.message ?? 'end'),
-    } as unknown as Answers<object>;
+    } as unknown as ResponseSink<object>;
     const call = { caller: anyone } as Call;
     this.#requests = leaseHandlers(service).leaseKeepAlive(call, answers);
   }

@@ -7,10 +7,10 @@ import type {
 import { arrayOf, countOf } from '../../../etcd/messages/scalars.ts';
 import { type Caller, withoutExpiry } from '../../../service/caller.ts';
 import type { Service } from '../../../service/service.ts';
-import { Encoded } from '../grpc/encoded.ts';
-import type { Answers, Handlers, Requests } from '../grpc/method.ts';
+import { EncodedResponse } from '../grpc/encoded.ts';
+import type { ResponseSink, Handlers, RequestHandler } from '../grpc/method.ts';
 import { headerOf } from '../messages/header.ts';
-import { encodeLeasesInChunks, leaseKeysInTurns } from '../messages/long-lists.ts';
+import { encodeLeasesInChunks, encodeLeaseKeysInChunks } from '../messages/long-lists.ts';
 
 /** Concurrent renewals per stream. At this limit, no further renewal is read until all are answered. */
 const renewalsMax = 1_000;
@@ -33,7 +33,7 @@ export function leaseHandlers(service: Service): Handlers<typeof Lease> {
       const reply = await service.run('lease.timeToLive', caller, { id: ID, keys: withKeys });
       const { ttl, grantedTtl, keys, stamp } = reply;
       if (keys.length > shortListMax) {
-        return Encoded.large(leaseKeysInTurns(ID, reply, service.header(stamp)));
+        return EncodedResponse.large(encodeLeaseKeysInChunks(ID, reply, service.header(stamp)));
       }
       return {
         header: headerOf(service.header(stamp)),
@@ -46,7 +46,7 @@ export function leaseHandlers(service: Service): Handlers<typeof Lease> {
     leaseLeases: async (_request, { caller }) => {
       const { ids, stamp } = await service.run('lease.list', caller, {});
       if (ids.length > shortListMax) {
-        return Encoded.large(encodeLeasesInChunks(ids, service.header(stamp)));
+        return EncodedResponse.large(encodeLeasesInChunks(ids, service.header(stamp)));
       }
       return { header: headerOf(service.header(stamp)), leases: ids.map((ID) => ({ ID })) };
     },
@@ -61,8 +61,8 @@ export function leaseHandlers(service: Service): Handlers<typeof Lease> {
 function renewals(
   service: Service,
   caller: Caller,
-  answers: Answers<MessageInitShape<typeof LeaseKeepAliveResponseSchema>>,
-): Requests<LeaseKeepAliveRequest> {
+  answers: ResponseSink<MessageInitShape<typeof LeaseKeepAliveResponseSchema>>,
+): RequestHandler<LeaseKeepAliveRequest> {
   const renewer = withoutExpiry(caller);
   let pending = 0;
   /** Resolves when all renewals so far are answered. */

@@ -10,7 +10,7 @@ import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import type { Caller } from '../../../service/caller.ts';
 import type { Service } from '../../../service/service.ts';
 import type { Alarms, Stamped, StoreStatus } from '../../../store.ts';
-import type { OwnHandlers } from '../grpc/method.ts';
+import type { CustomHandlers } from '../grpc/method.ts';
 import { headerOf } from '../messages/header.ts';
 import { apiVersion, storageVersion } from '../version.ts';
 import type { MemberUrls } from './cluster.ts';
@@ -18,7 +18,7 @@ import type { MemberUrls } from './cluster.ts';
 export function maintenanceHandlers(
   service: Service,
   { gateway }: MemberUrls,
-): OwnHandlers<typeof Maintenance> {
+): CustomHandlers<typeof Maintenance> {
   const now = () => headerOf(service.header());
   const alarmsAnswer = ({ alarms, stamp }: Stamped<Alarms>) => ({
     header: headerOf(service.header(stamp)),

@@ -13,15 +13,15 @@ import {
 import type { Service } from '../../../service/service.ts';
 import type { Call, Handlers } from '../grpc/method.ts';
 import { headerOf } from '../messages/header.ts';
-import { type MemberUrls, memberIn } from './cluster.ts';
+import { type MemberUrls, memberConverter } from './cluster.ts';
 
 type AllHandlers = Handlers<typeof Cluster> & Handlers<typeof Maintenance> & Handlers<typeof Auth>;
 
-export function handlersFromRows(
+export function deriveHandlers(
   service: Service,
   urls: MemberUrls,
 ): Pick<AllHandlers, PlainEtcdName> {
-  const memberOf = memberIn(urls);
+  const memberOf = memberConverter(urls);
   const handlerOf = (name: PlainMethod, { method, request = {}, response = {} }: EtcdCall) => {
     const { input, output } = etcdAdministration[method];
     return async (message: object, { caller }: Call) => {

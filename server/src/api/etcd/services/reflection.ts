@@ -26,11 +26,11 @@ export function reflectionHandlers(
         return { case: 'listServicesResponse' as const, value: { service } };
       }
       case 'fileByFilename':
-        return described(files.get(request.value), request.value);
+        return fileResponse(files.get(request.value), request.value);
       case 'fileContainingSymbol':
-        return described(symbols.get(request.value), request.value);
+        return fileResponse(symbols.get(request.value), request.value);
       default:
-        return missing(grpcCodes.unimplemented, 'extensions are not supported');
+        return errorReply(grpcCodes.unimplemented, 'extensions are not supported');
     }
   };
   return {
@@ -48,8 +48,8 @@ export function reflectionHandlers(
 }
 
 /** Returns a file and its imports. */
-function described(file: DescFile | undefined, name: string) {
-  if (file === undefined) return missing(grpcCodes.notFound, `${name} is unknown`);
+function fileResponse(file: DescFile | undefined, name: string) {
+  if (file === undefined) return errorReply(grpcCodes.notFound, `${name} is unknown`);
   const all = new Set<DescFile>();
   const collect = (one: DescFile): void => {
     for (const other of one.dependencies) collect(other);
@@ -65,7 +65,7 @@ function described(file: DescFile | undefined, name: string) {
   };
 }
 
-function missing(errorCode: number, errorMessage: string) {
+function errorReply(errorCode: number, errorMessage: string) {
   return { case: 'errorResponse' as const, value: { errorCode, errorMessage } };
 }
 

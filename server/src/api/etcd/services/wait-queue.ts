@@ -10,7 +10,7 @@ import type { Place } from '../../../core/standing.ts';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import type { Caller } from '../../../service/caller.ts';
 import type { Service } from '../../../service/service.ts';
-import { WaitingEntries, type Woken } from '../../../service/turns.ts';
+import { WaitingEntries, type WakeCallback } from '../../../service/turns.ts';
 import type {
   Compare,
   KeyRange,
@@ -102,7 +102,7 @@ export class WaitQueue {
     let isHeld = entry.found !== undefined;
     const turns = new WaitingEntries(this.#service, { staysWithoutLeader: true });
     const { signal } = this.#call;
-    let woken: Woken = () => {};
+    let woken: WakeCallback = () => {};
     const aborted = (): void => woken(undefined);
     signal.addEventListener('abort', aborted, { once: true });
     const place: Place = {

@@ -16,12 +16,12 @@ import type { Watches } from '../../../service/watches.ts';
 import type { KeyRange, WatchBatch, WatchEnd, WatchSink } from '../../../store.ts';
 import { RevisionParts } from '../../revision-parts.ts';
 import { messageBytesMax } from '../grpc/codec.ts';
-import type { Answers, Call, Handlers } from '../grpc/method.ts';
+import type { ResponseSink, Call, Handlers } from '../grpc/method.ts';
 import { headerField } from '../messages/header.ts';
 import { rangeOf } from '../messages/requests.ts';
 import {
   answerFields,
-  answerWith,
+  batchResponse,
   eventsOf,
   fragmentsOf,
   type WatchAnswer,
@@ -53,7 +53,7 @@ class CallWatches implements WatchSink {
   readonly staysWithoutLeader: boolean;
   readonly #service: Service;
   readonly #call: Call;
-  readonly #answers: Answers<MessageInitShape<typeof WatchResponseSchema>>;
+  readonly #answers: ResponseSink<MessageInitShape<typeof WatchResponseSchema>>;
   /** Opened by the first create request. */
   #watches: Watches | undefined;
   /** The encoded fields that all responses of a watch share, by watch id. */
@@ -71,7 +71,7 @@ class CallWatches implements WatchSink {
   constructor(
     service: Service,
     call: Call,
-    answers: Answers<MessageInitShape<typeof WatchResponseSchema>>,
+    answers: ResponseSink<MessageInitShape<typeof WatchResponseSchema>>,
   ) {
     this.#service = service;
     this.#call = call;
@@ -244,7 +244,7 @@ class CallWatches implements WatchSink {
       events.length < messageBytesMax &&
       this.#fields.has(only)
     ) {
-      this.#answers.send(answerWith(batch, only, () => this.#header(batch.revision)));
+      this.#answers.send(batchResponse(batch, only, () => this.#header(batch.revision)));
       return;
     }
     const header = this.#header(batch.revision);

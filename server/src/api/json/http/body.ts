@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { TableError } from '@lockstep/client/protocol';
-import { GrowingBytes } from '../../../io/growing-bytes.ts';
+import { GrowableBuffer } from '../../../io/growing-bytes.ts';
 import { droppedBytesMax } from '../../http-headers.ts';
 import type { ReceivedBytes } from '../../received-bytes.ts';
 
@@ -23,7 +23,7 @@ export function readBody(
   const unsupported = unsupportedFormat(request);
   if (unsupported !== undefined) return Promise.reject(unsupported);
   return new Promise((resolve, reject) => {
-    const body = new GrowingBytes();
+    const body = new GrowableBuffer();
     let bytes = 0;
     let refusal: TableError | undefined;
     const take = (): Buffer => {

@@ -10,7 +10,7 @@ const waitSecondsMax = 600;
 /** Waiting requests per member. */
 const waitsMax = 10_000;
 
-export interface ChangeWait {
+export interface LongPoll {
   readonly selector: KeySelector;
   /** The revision of an earlier response. */
   readonly changedSince: number;
@@ -19,7 +19,7 @@ export interface ChangeWait {
 }
 
 /** Protocol [W-51]: long polls, which wait until their keys change. */
-export class ChangeWaits {
+export class LongPolls {
   readonly #api: JsonApi;
   readonly #open = new Set<ConnectionWatches>();
   #isStopped = false;
@@ -36,7 +36,7 @@ export class ChangeWaits {
   async changed(
     request: IncomingMessage,
     response: ServerResponse,
-    wait: ChangeWait,
+    wait: LongPoll,
     context: CallContext,
   ): Promise<void> {
     if (wait.changedSince === 0) return;
@@ -60,7 +60,7 @@ export class ChangeWaits {
   }
 
   /** @throws TableError `server_stopped`, `too_many_requests`. */
-  #takePlace(watches: ConnectionWatches): void {
+  #admit(watches: ConnectionWatches): void {
     if (this.#isStopped) throw new TableError('server_stopped');
     if (this.#open.size >= waitsMax) {
       const sentence = `${waitsMax} requests are already waiting for changes on this member`;
@@ -71,7 +71,7 @@ export class ChangeWaits {
 
   #firstEvent(
     response: ServerResponse,
-    { selector, changedSince, waitSeconds }: ChangeWait,
+    { selector, changedSince, waitSeconds }: LongPoll,
     { caller }: CallContext,
   ): Promise<void> {
     return new Promise<void>((resolve, reject) => {
@@ -95,7 +95,7 @@ export class ChangeWaits {
       if (response.destroyed) return end();
       const params = { ...selector, startRevision: changedSince + 1, keysOnly: true, credits: 1 };
       // Only callers who may read the keys count toward the limit.
-      const start = async () => watches.create(params, caller, () => this.#takePlace(watches));
+      const start = async () => watches.create(params, caller, () => this.#admit(watches));
       start().catch((error: unknown) => {
         // Without the history, only the client can tell whether the keys have changed.
         end(error instanceof TableError && error.code === 'compacted' ? undefined : error);
@@ -105,9 +105,9 @@ export class ChangeWaits {
 }
 
 /** Removes the long poll parameters from a query. @throws TableError `invalid_params`. */
-export function takeWait(query: Record<string, unknown>): {
+export function extractLongPoll(query: Record<string, unknown>): {
   readonly others: Record<string, unknown>;
-  readonly wait: Pick<ChangeWait, 'changedSince' | 'waitSeconds'> | undefined;
+  readonly wait: Pick<LongPoll, 'changedSince' | 'waitSeconds'> | undefined;
 } {
   const { changedSince, waitSeconds, ...others } = query;
   if (changedSince === undefined) {

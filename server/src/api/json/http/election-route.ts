@@ -8,7 +8,7 @@ import {
 } from '@lockstep/client/protocol';
 import type { JsonApi } from '../json-api.ts';
 import type { CallContext } from '../methods/method.ts';
-import { decodePercent, type Target } from './url.ts';
+import { decodePercent, type RequestTarget } from './url.ts';
 
 export const electionPath = '/v1/election/';
 
@@ -29,14 +29,14 @@ export interface ElectionLeader {
  */
 export async function readLeader(
   api: JsonApi,
-  { path, query }: Target,
+  { path, query }: RequestTarget,
   context: CallContext,
 ): Promise<ElectionLeader> {
   const name = nameIn(path);
   if (query !== '')
     throw new TableError('invalid_params', `${electionPath}NAME does not accept query parameters`);
-  const { first, record } = await readFirst(api, name, context);
-  const { identity, since, inOffice } = record === undefined ? foreign : fieldsOf(record);
+  const { first, record } = await readFirstCandidate(api, name, context);
+  const { identity, since, inOffice } = record === undefined ? foreignRecord : fieldsOf(record);
   if (first === undefined || inOffice !== true) {
     throw new TableError('not_found', `the election ${JSON.stringify(name)} has no leader`);
   }
@@ -51,16 +51,16 @@ export async function readLeader(
 }
 
 /** How many keys the first read fetches. Unrelated keys may be older than the candidates' keys. */
-const keysAtFirst = 16;
+const initialKeyLimit = 16;
 
 /** Reads the first candidate and its record. The queue may be long, and its values large. */
-async function readFirst(
+async function readFirstCandidate(
   api: JsonApi,
   name: string,
   context: CallContext,
 ): Promise<{ readonly first?: WireKeyValue; readonly record?: WireKeyValue | undefined }> {
   const [candidates, records] = [`${name}/`, `${name}.candidates/`];
-  for (let limit = keysAtFirst; ; ) {
+  for (let limit = initialKeyLimit; ; ) {
     const queue = { prefix: candidates, sortTarget: 'create', sortOrder: 'ascend' } as const;
     const keys = [
       { range: { ...queue, keysOnly: true, limit } },
@@ -71,7 +71,7 @@ async function readFirst(
     const candidate = found?.range?.kvs.find((kv) => isCandidate(kv, candidates));
     if (candidate === undefined) {
       if (found?.range?.more !== true) return {};
-      limit *= keysAtFirst;
+      limit *= initialKeyLimit;
       continue;
     }
     const { key, createRevision: operand } = candidate;
@@ -91,7 +91,7 @@ async function readFirst(
 }
 
 /** Candidates of other programs have no record, and lead as soon as they are the first. */
-const foreign: Readonly<Record<string, unknown>> = { inOffice: true };
+const foreignRecord: Readonly<Record<string, unknown>> = { inOffice: true };
 
 function nameIn(path: string): string {
   const name = wireFromBytes(decodePercent(path.slice(electionPath.length)));

@@ -2,7 +2,7 @@ import { describeUnhealthy, messageOf } from '@lockstep/client/internal/base';
 import { type Alarm, errorTable, TableError } from '@lockstep/client/protocol';
 import type { Service } from '../../../service/service.ts';
 import { blocksProgress } from '../../../unhealthy.ts';
-import { decodeQuery, type Target } from './url.ts';
+import { decodeQuery, type RequestTarget } from './url.ts';
 
 export interface HealthAnswer {
   readonly status: number;
@@ -41,7 +41,7 @@ const checks: Readonly<Record<'/livez' | '/readyz', Readonly<Record<string, Chec
 const text = 'text/plain; charset=utf-8';
 
 /** Protocol [W-54]: etcd's health endpoints. */
-export class HealthPages {
+export class HealthEndpoints {
   readonly #service: Service;
 
   constructor(service: Service) {
@@ -53,7 +53,7 @@ export class HealthPages {
   }
 
   /** @throws TableError for an unknown path or option. */
-  async answer({ path, query }: Target): Promise<HealthAnswer> {
+  async answer({ path, query }: RequestTarget): Promise<HealthAnswer> {
     if (path === '/health') return this.#health(query);
     const [, root = '', name] = path.split('/');
     const all = checks[root === 'livez' ? '/livez' : '/readyz'];

@@ -10,7 +10,7 @@ import {
   type WatchCreateParams,
 } from '@lockstep/client/protocol';
 import type { Ticket } from '../../../service/auth/authenticator.ts';
-import { proofsOfHeader } from '../../../service/auth/proofs.ts';
+import { parseAuthorization } from '../../../service/auth/proofs.ts';
 import type { Caller } from '../../../service/caller.ts';
 import type { Service } from '../../../service/service.ts';
 import type { SnapshotStream } from '../../../store.ts';
@@ -29,10 +29,10 @@ import {
 } from './answers.ts';
 import { jsonText, readBody } from './body.ts';
 import { electionPath, readLeader } from './election-route.ts';
-import { HealthPages } from './health-pages.ts';
+import { HealthEndpoints } from './health-pages.ts';
 import { HttpCall } from './http-call.ts';
 import { KeyRoutes, keyPath } from './key-routes.ts';
-import { splitTarget, type Target } from './url.ts';
+import { splitTarget, type RequestTarget } from './url.ts';
 import { parseWatchQuery, selectorsOf } from './watch-query.ts';
 import { WatchStreamResponse } from './watch-stream.ts';
 
@@ -60,7 +60,7 @@ export class HttpApi {
   readonly #metrics: HttpApiOptions['metrics'];
   readonly #console: HttpApiOptions['console'];
   readonly #etcd: HttpApiOptions['etcd'];
-  readonly #health: HealthPages;
+  readonly #health: HealthEndpoints;
   readonly #keys: KeyRoutes;
   readonly #streams = new Set<WatchStreamResponse>();
   readonly #heartbeats: Heartbeats<WatchStreamResponse>;
@@ -76,7 +76,7 @@ export class HttpApi {
     this.#metrics = options.metrics;
     this.#console = options.console;
     this.#etcd = options.etcd;
-    this.#health = new HealthPages(api.service);
+    this.#health = new HealthEndpoints(api.service);
     this.#keys = new KeyRoutes(api, options.unfinished);
     this.#heartbeats = new Heartbeats(options.heartbeatMs, (streams) => {
       for (const stream of streams) stream.heartbeat();
@@ -142,7 +142,7 @@ export class HttpApi {
   }
 
   /** Protocol [W-50]: `POST /v1/<method>` with the params as its body. */
-  async #call(request: IncomingMessage, response: ServerResponse, target: Target): Promise<void> {
+  async #call(request: IncomingMessage, response: ServerResponse, target: RequestTarget): Promise<void> {
     const method = parseMethod(target.path.slice('/v1/'.length));
     if (!isUnaryMethodName(method)) {
       throw new TableError(
@@ -164,7 +164,7 @@ export class HttpApi {
     else sendText(response, 200, 'application/json', `${await long}\n`);
   }
 
-  async #watch(request: IncomingMessage, response: ServerResponse, target: Target): Promise<void> {
+  async #watch(request: IncomingMessage, response: ServerResponse, target: RequestTarget): Promise<void> {
     requireGet(request, response);
     const query = parseWatchQuery(target.query);
     const { params, ticket } = query;
@@ -187,15 +187,15 @@ export class HttpApi {
   }
 
   async #callerOf(request: IncomingMessage): Promise<Caller> {
-    const proofs = proofsOfHeader(request.headers.authorization);
+    const presented = parseAuthorization(request.headers.authorization);
     const commonName = this.#commonNameOf?.(request.socket);
-    return this.#service.authentication.identify({ ...proofs, commonName });
+    return this.#service.authentication.identify({ ...presented, commonName });
   }
 
   async #snapshot(
     request: IncomingMessage,
     response: ServerResponse,
-    target: Target,
+    target: RequestTarget,
   ): Promise<void> {
     requireGet(request, response);
     const query = snapshotQuery(target.query);
@@ -205,7 +205,7 @@ export class HttpApi {
     await sendSnapshot(this.#service, response, options);
   }
 
-  async #page(request: IncomingMessage, response: ServerResponse, target: Target): Promise<void> {
+  async #page(request: IncomingMessage, response: ServerResponse, target: RequestTarget): Promise<void> {
     if (this.#health.has(target.path)) {
       requireGet(request, response);
       const { status, contentType, body } = await this.#health.answer(target);

@@ -21,8 +21,8 @@ import type { JsonApi } from '../json-api.ts';
 import type { CallContext } from '../methods/method.ts';
 import { sendFixed, sendJson, sendText } from './answers.ts';
 import { readBody } from './body.ts';
-import { ChangeWaits, takeWait } from './change-waits.ts';
-import { decodePercent, queryNames, queryParams, type Target } from './url.ts';
+import { LongPolls, extractLongPoll } from './change-waits.ts';
+import { decodePercent, queryNames, queryParams, type RequestTarget } from './url.ts';
 import { selectorsOf } from './watch-query.ts';
 
 export const keyPath = '/v1/kv/';
@@ -43,12 +43,12 @@ interface KeyCall {
 export class KeyRoutes {
   readonly #api: JsonApi;
   readonly #unfinished: ReceivedBytes;
-  readonly #waits: ChangeWaits;
+  readonly #waits: LongPolls;
 
   constructor(api: JsonApi, unfinished: ReceivedBytes) {
     this.#api = api;
     this.#unfinished = unfinished;
-    this.#waits = new ChangeWaits(api);
+    this.#waits = new LongPolls(api);
   }
 
   /** Ends the reads that wait for changes. */
@@ -59,7 +59,7 @@ export class KeyRoutes {
   async handle(
     request: IncomingMessage,
     response: ServerResponse,
-    target: Target,
+    target: RequestTarget,
     context: CallContext,
   ): Promise<void> {
     const key = wireFromBytes(decodePercent(target.path.slice(keyPath.length)));
@@ -110,7 +110,7 @@ export class KeyRoutes {
   }
 
   async #get({ request, response, key, query, context }: KeyCall): Promise<void> {
-    const { others, wait } = takeWait(queryParams(query, 'kv.range', rangeNames));
+    const { others, wait } = extractLongPoll(queryParams(query, 'kv.range', rangeNames));
     const params = parseParams('kv.range', withSelector(others, key));
     if (wait !== undefined) {
       const { serializable = false } = params;

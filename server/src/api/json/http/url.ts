@@ -9,13 +9,13 @@ import {
 } from '@lockstep/client/protocol';
 
 /** A request target as received, with one character per byte; not decoded or normalized. */
-export interface Target {
+export interface RequestTarget {
   readonly path: string;
   /** Without the question mark; may be empty. */
   readonly query: string;
 }
 
-export function splitTarget(url: string): Target {
+export function splitTarget(url: string): RequestTarget {
   const mark = url.indexOf('?');
   if (mark < 0) return { path: url, query: '' };
   return { path: url.slice(0, mark), query: url.slice(mark + 1) };

@@ -9,8 +9,8 @@ import { queryNames, queryParams } from './url.ts';
 const method = 'watch.create';
 
 /** An event stream is a connection with one watch, so it has no ids and credits. */
-const forConnections = ['ranges', 'watchId', 'progressNotify', 'fragment', 'credits'];
-const names = [...queryNames(method, ...forConnections), 'initial', 'ticket'];
+const webSocketOnly = ['ranges', 'watchId', 'progressNotify', 'fragment', 'credits'];
+const names = [...queryNames(method, ...webSocketOnly), 'initial', 'ticket'];
 
 export interface WatchQuery {
   readonly params: WatchCreateParams;

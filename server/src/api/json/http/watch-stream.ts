@@ -13,10 +13,10 @@ import { anyone, type Caller, withoutExpiry } from '../../../service/caller.ts';
 import { streamHeaders } from '../../http-headers.ts';
 import { largeBytes, UnreadShare } from '../../unread-bytes.ts';
 import type { JsonApi } from '../json-api.ts';
-import type { ConnectionWatches, WatchOutlet } from '../watches.ts';
+import type { ConnectionWatches, NotificationSink } from '../watches.ts';
 import { selectorsOf, type WatchQuery } from './watch-query.ts';
 
-type End = Parameters<WatchOutlet['ended']>[1];
+type StreamEnd = Parameters<NotificationSink['ended']>[1];
 
 /**
  * Why a client must discard its values: it requested all of them, or the changes since its last
@@ -40,7 +40,7 @@ export class WatchStreamResponse {
   /** Appended to the revision in event ids. */
   #idSuffix = '';
   #starved = false;
-  #onRoom: (() => void) | undefined;
+  #onWritable: (() => void) | undefined;
 
   constructor(api: JsonApi, request: IncomingMessage, response: ServerResponse) {
     this.#api = api;
@@ -55,13 +55,13 @@ export class WatchStreamResponse {
       ended: (_id, end) => this.#ended(end),
     });
     response.on('drain', () => {
-      this.#onRoom?.();
+      this.#onWritable?.();
       if (!this.#starved) return;
       this.#starved = false;
       this.#watches.resume();
     });
     response.on('close', () => {
-      this.#onRoom?.();
+      this.#onWritable?.();
       this.#watches.close();
       this.#unread.close();
     });
@@ -162,7 +162,7 @@ export class WatchStreamResponse {
     for (const selector of selectorsOf(this.#params)) {
       let after: WireBytes | undefined;
       do {
-        await this.#room();
+        await this.#waitForDrain();
         if (this.#isOver) return revision;
         const read = { ...selector, revision, after };
         const chunk = await this.#scan(read, reason);
@@ -213,10 +213,10 @@ export class WatchStreamResponse {
    * Resolves when the buffer has drained or the response has ended. Each stream has its own copy of
    * the values, so thousands of clients resyncing concurrently would otherwise use a lot of memory.
    */
-  async #room(): Promise<void> {
+  async #waitForDrain(): Promise<void> {
     while (!this.#isOver && this.#response.writableNeedDrain) {
       await new Promise<void>((resolve) => {
-        this.#onRoom = resolve;
+        this.#onWritable = resolve;
       });
     }
   }
@@ -250,7 +250,7 @@ export class WatchStreamResponse {
     for (const chunk of chunks) this.#response.write(chunk, this.#unread.add(chunk.length));
   }
 
-  #ended({ reason, resumeRevision: next, compactRevision }: End): void {
+  #ended({ reason, resumeRevision: next, compactRevision }: StreamEnd): void {
     if (reason === 'compacted' && this.#isEventSource) {
       this.#startOver(reason).catch((error: unknown) => {
         this.#api.service.failure(error);

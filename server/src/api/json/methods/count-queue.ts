@@ -9,13 +9,13 @@ import type { CallerStore } from '../../../service/service.ts';
 import type { KeyValue, Stamped } from '../../../store.ts';
 import { requestKey } from '../keys.ts';
 
-interface Share extends QueueCount {
+interface EntryCount extends QueueCount {
   /** The rule that the entry was counted with, as JSON. */
   readonly rule: string;
 }
 
 /** Each new waiter counts the same entries again, and parsing them would take most of the time. */
-const shares = new WeakMap<KeyValue, Share>();
+const countCache = new WeakMap<KeyValue, EntryCount>();
 
 /** Protocol [W-47]: counts queue entries at a single revision, which is returned in the stamp. */
 export async function countQueue(
@@ -29,10 +29,10 @@ export async function countQueue(
   let [blocking, weight] = [0, 0];
   const take = (kv: KeyValue): void => {
     if (kv.createRevision >= before) return;
-    let share = shares.get(kv);
+    let share = countCache.get(kv);
     if (share?.rule !== json) {
       share = { rule: json, ...shareOf(rule, kv) };
-      if (share.weight > 0) shares.set(kv, share);
+      if (share.weight > 0) countCache.set(kv, share);
     }
     blocking += share.blocking;
     weight += share.weight;

@@ -1,6 +1,6 @@
 import { limits, TableError, wireFromBytes } from '@lockstep/client/protocol';
 import type { Service } from '../../../service/service.ts';
-import { buildWhenRoom } from '../answer.ts';
+import { buildWhenWritable } from '../answer.ts';
 import { answerBytes, requestAfter, requestRange, wireEvent, wirePair } from '../keys.ts';
 import type { MethodGroup } from './method.ts';
 
@@ -19,7 +19,7 @@ export function historyMethods(service: Service): MethodGroup<'kv.history' | 'kv
         keysOnly: params.keysOnly === true,
         ...requestRange(params),
       });
-      return buildWhenRoom(changes, context, {
+      return buildWhenWritable(changes, context, {
         isWrite: false,
         bytes: ({ events }) =>
           answerBytes(events.flatMap(({ kv, prevKv }) => (prevKv ? [kv, prevKv] : [kv]))),
@@ -43,7 +43,7 @@ export function historyMethods(service: Service): MethodGroup<'kv.history' | 'kv
         bytesMax: limits.scanChunkBytesMax,
         ...requestRange(params),
       });
-      return buildWhenRoom(recalled, context, {
+      return buildWhenWritable(recalled, context, {
         isWrite: false,
         bytes: ({ kvs, unknown }) => answerBytes(kvs) + answerBytes(unknown),
         result: ({ kvs, unknown, after, complete, stamp }) => ({

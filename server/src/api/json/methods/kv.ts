@@ -1,7 +1,7 @@
 import { limits, type ScanResult } from '@lockstep/client/protocol';
 import type { Service } from '../../../service/service.ts';
 import type { ScanReply, Stamped } from '../../../store.ts';
-import { type Answer, answerTo, buildWhenRoom } from '../answer.ts';
+import { type ResultBuilder, resultBuilder, buildWhenWritable } from '../answer.ts';
 import { answerBytes, pairOverheadBytes, requestAfter, requestRange, wirePairs } from '../keys.ts';
 import {
   checkedOnce,
@@ -20,10 +20,10 @@ import { txnMethod } from './txn.ts';
 const chunkPairsMax = Math.floor(limits.scanChunkBytesMax / pairOverheadBytes);
 
 export function kvMethods(service: Service): MethodGroup<'kv.'> {
-  const putAnswer = answerTo(service, 'put', true);
-  const rangeAnswer = answerTo(service, 'range', false);
-  const deleteAnswer = answerTo(service, 'deleteRange', true);
-  const scanAnswer: Answer<Stamped<ScanReply>, ScanResult> = {
+  const putAnswer = resultBuilder(service, 'put', true);
+  const rangeAnswer = resultBuilder(service, 'range', false);
+  const deleteAnswer = resultBuilder(service, 'deleteRange', true);
+  const scanAnswer: ResultBuilder<Stamped<ScanReply>, ScanResult> = {
     isWrite: false,
     bytes: ({ kvs }) => answerBytes(kvs),
     result: ({ revision, kvs, more, stamp }, values) => ({
@@ -37,11 +37,11 @@ export function kvMethods(service: Service): MethodGroup<'kv.'> {
     'kv.put': (params, store, context) => {
       const request = putRequest(params);
       const put = store.run('kv.put', request, { once: checkedOnce(params.once) });
-      return request.prevKv ? buildWhenRoom(put, context, putAnswer) : put.then(putAnswer.result);
+      return request.prevKv ? buildWhenWritable(put, context, putAnswer) : put.then(putAnswer.result);
     },
     'kv.range': (params, store, context) => {
       const range = store.run('kv.range', rangeRequest(params), readOptions(params));
-      return buildWhenRoom(range, context, rangeAnswer);
+      return buildWhenWritable(range, context, rangeAnswer);
     },
     'kv.scan': (params, store, context) => {
       const request = {
@@ -55,7 +55,7 @@ export function kvMethods(service: Service): MethodGroup<'kv.'> {
       const scan = params.queueOnly
         ? scanQueue(store, { ...request, limit: params.limit ?? 0 }, readOptions(params))
         : store.run('kv.scan', request, readOptions(params));
-      return buildWhenRoom(scan, context, scanAnswer);
+      return buildWhenWritable(scan, context, scanAnswer);
     },
     'kv.countQueue': async (params, store) => {
       const { blocking, weight, stamp } = await countQueue(store, params);
@@ -66,7 +66,7 @@ export function kvMethods(service: Service): MethodGroup<'kv.'> {
       const deleted = store.run('kv.deleteRange', request, {
         once: checkedOnce(params.once),
       });
-      return buildWhenRoom(deleted, context, {
+      return buildWhenWritable(deleted, context, {
         ...deleteAnswer,
         result: (reply) => {
           const result = deleteAnswer.result(reply);

@@ -1,6 +1,6 @@
 import { noLease, wireFromBytes } from '@lockstep/client/protocol';
 import type { Service } from '../../../service/service.ts';
-import { mapInTurns } from '../long-lists.ts';
+import { mapInSlices } from '../long-lists.ts';
 import { checkedOnce } from '../requests.ts';
 import type { MethodGroup } from './method.ts';
 
@@ -26,11 +26,11 @@ export function leaseMethods(service: Service): MethodGroup<'lease.'> {
       const reply = await store.run('lease.timeToLive', { id, keys: withKeys });
       const { ttl, grantedTtl, keys, stamp } = reply;
       const result = { header: service.header(stamp), id, ttl, grantedTtl };
-      return withKeys ? { ...result, keys: await mapInTurns(keys, wireFromBytes) } : result;
+      return withKeys ? { ...result, keys: await mapInSlices(keys, wireFromBytes) } : result;
     },
     'lease.list': async (_params, store) => {
       const { ids, stamp } = await store.run('lease.list', {});
-      return { header: service.header(stamp), leases: await mapInTurns(ids, (id) => ({ id })) };
+      return { header: service.header(stamp), leases: await mapInSlices(ids, (id) => ({ id })) };
     },
   };
 }

@@ -1,11 +1,11 @@
 import type { ByteString, ParamsOf, ResultOf, UnaryMethodName } from '@lockstep/client/protocol';
 import type { PlainMethod } from '../../../plain-methods.ts';
 import type { Caller } from '../../../service/caller.ts';
-import type { AnswerRoom, CallerStore } from '../../../service/service.ts';
+import type { ResponseBudget, CallerStore } from '../../../service/service.ts';
 import type { ConnectionTurns } from '../turns.ts';
 
 /** `reserveAnswer` is called before a response is built, so that a waiting response takes little memory. */
-export interface CallContext extends AnswerRoom {
+export interface CallContext extends ResponseBudget {
   readonly caller: Caller;
   /** Collects the large values of the result, if the client takes them as bytes [W-15]. */
   readonly values?: ByteString[] | undefined;

@@ -4,7 +4,7 @@ import type { Methods } from './method.ts';
 
 type Fields = Record<string, unknown>;
 
-export function methodsFromRows(service: Service): Pick<Methods, PlainMethod> {
+export function deriveMethods(service: Service): Pick<Methods, PlainMethod> {
   const methods = plainMethods.map((row) => [row.name, methodOf(service, row)]);
   return Object.fromEntries(methods);
 }

@@ -1,7 +1,7 @@
 import type { TxnParams } from '@lockstep/client/protocol';
 import type { Service } from '../../../service/service.ts';
 import { isReadOnly } from '../../../store.ts';
-import { answerTo, buildWhenRoom } from '../answer.ts';
+import { resultBuilder, buildWhenWritable } from '../answer.ts';
 import { checkedOnce } from '../requests.ts';
 import { txnRequest } from '../txn-request.ts';
 import type { Method } from './method.ts';
@@ -12,8 +12,8 @@ export function txnMethod(service: Service): Method<'kv.txn'> {
       ? { ...txnRequest(params), isLarge: true as const }
       : txnRequest(params);
     const options = { serializable: isSerializable(params), once: checkedOnce(params.once) };
-    const answer = answerTo(service, 'txn', !isReadOnly(request));
-    return buildWhenRoom(store.run('kv.txn', request, options), context, answer);
+    const answer = resultBuilder(service, 'txn', !isReadOnly(request));
+    return buildWhenWritable(store.run('kv.txn', request, options), context, answer);
   };
 }
 

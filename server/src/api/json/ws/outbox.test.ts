@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { ByteBudget } from '../../byte-budget.ts';
-import { type ByteSink, FlushTurn, Outbox } from './outbox.ts';
+import { type ByteSink, FlushScheduler, Outbox } from './outbox.ts';
 
 /** Decodes frames to messages with their number of frames. */
 function decode(bytes: Buffer): { text: string; frames: number }[] {
@@ -61,7 +61,7 @@ function bench(unsentBytesMax = 1000, bytesMax = 1_000_000) {
   const rooms: number[] = [];
   const outbox = new Outbox({
     sink,
-    turn: new FlushTurn(),
+    turn: new FlushScheduler(),
     budget,
     unsentBytesMax,
     onRoom: () => rooms.push(outbox.unsentBytes),

@@ -12,7 +12,7 @@ export interface ByteSink {
 const resolved = Promise.resolve();
 
 /** Flushes each outbox once, after all promise callbacks that are due. */
-export class FlushTurn {
+export class FlushScheduler {
   #waiting: Outbox[] = [];
 
   add(outbox: Outbox): void {
@@ -30,7 +30,7 @@ export class FlushTurn {
 
 export interface OutboxOptions {
   readonly sink: ByteSink;
-  readonly turn: FlushTurn;
+  readonly turn: FlushScheduler;
   /** Unsent bytes of all connections of a member. */
   readonly budget: ByteBudget;
   /** The outbox is full at this many unsent bytes, and writable again at half as many. */
@@ -43,7 +43,7 @@ const writeBytesMax = 256 * 1024;
 /** Maximum size of an unmasked frame's header: 2 bytes, and up to 8 bytes of extended length (RFC 6455, 5.2). */
 const headerBytesMax = 10;
 /** Maximum number of sent messages that stay in the array. */
-const takenMax = 1024;
+const sentMessagesMax = 1024;
 const textFrame = 0x1;
 const binaryFrame = 0x2;
 const continuationFrame = 0x0;
@@ -69,7 +69,7 @@ export class Outbox {
   #messages: Message[] = [];
   #head = 0;
   /** A message that is sent in fragments, and the number of bytes already sent. */
-  #long: { readonly opcode: number; readonly bytes: Buffer; at: number } | undefined;
+  #fragmented: { readonly opcode: number; readonly bytes: Buffer; at: number } | undefined;
   #unsentBytes = 0;
   #writingBytes = 0;
   #scheduled = false;
@@ -113,7 +113,7 @@ export class Outbox {
     this.#closed = true;
     this.#messages = [];
     this.#head = 0;
-    this.#long = undefined;
+    this.#fragmented = undefined;
     this.#count(-this.#unsentBytes);
   }
 
@@ -124,7 +124,7 @@ export class Outbox {
       this.close();
       return;
     }
-    const chunk = this.#long === undefined ? this.#frames() : this.#fragment();
+    const chunk = this.#fragmented === undefined ? this.#frames() : this.#fragment();
     if (chunk !== undefined) this.#options.sink.write(chunk, this.#written);
   }
 
@@ -134,7 +134,7 @@ export class Outbox {
     this.#count(-this.#writingBytes);
     this.#writingBytes = 0;
     this.flush();
-    if (this.#full && this.#hasRoom()) {
+    if (this.#full && this.#canSend()) {
       this.#full = false;
       this.#options.onRoom();
     }
@@ -144,7 +144,7 @@ export class Outbox {
     onEmpty?.();
   };
 
-  #hasRoom(): boolean {
+  #canSend(): boolean {
     if (this.#unsentBytes === 0) return true;
     const { budget, unsentBytesMax } = this.#options;
     return this.#unsentBytes < unsentBytesMax / 2 && budget.bytes < budget.bytesMax;
@@ -170,7 +170,7 @@ export class Outbox {
       bytes += size + headerBytes(size);
       payload += size;
     }
-    if (end === this.#head) return this.#startLong(first);
+    if (end === this.#head) return this.#startFragments(first);
     const target = Buffer.allocUnsafe(bytes);
     let at = 0;
     for (let index = this.#head; index < end; index++) {
@@ -186,21 +186,21 @@ export class Outbox {
   /** Removes the messages before `end`; frees their memory in batches. */
   #take(end: number): void {
     this.#head = end;
-    if (end < this.#messages.length && end < takenMax) return;
+    if (end < this.#messages.length && end < sentMessagesMax) return;
     this.#messages = this.#messages.slice(end);
     this.#head = 0;
   }
 
-  #startLong(message: Message): Uint8Array | undefined {
+  #startFragments(message: Message): Uint8Array | undefined {
     const bytes = Buffer.allocUnsafe(message.size);
     writePayload(bytes, 0, message);
-    this.#long = { opcode: message.opcode, bytes, at: 0 };
+    this.#fragmented = { opcode: message.opcode, bytes, at: 0 };
     this.#take(this.#head + 1);
     return this.#fragment();
   }
 
   #fragment(): Uint8Array | undefined {
-    const long = this.#long;
+    const long = this.#fragmented;
     if (long === undefined) return undefined;
     const part = long.bytes.subarray(long.at, long.at + writeBytesMax);
     const opcode = long.at === 0 ? long.opcode : continuationFrame;
@@ -209,7 +209,7 @@ export class Outbox {
     const chunk = Buffer.allocUnsafe(part.length + headerBytesMax);
     const start = writeHeader(chunk, 0, isLast ? opcode | finalBit : opcode, part.length);
     part.copy(chunk, start);
-    if (isLast) this.#long = undefined;
+    if (isLast) this.#fragmented = undefined;
     this.#writingBytes = part.length;
     return chunk.subarray(0, start + part.length);
   }

@@ -72,7 +72,7 @@ export class ProtocolConnection {
   #grantedBytes = 0;
   #watches: ConnectionWatches | undefined;
   readonly #turns: ConnectionTurns;
-  #toldEpochs: readonly Epoch[] | undefined;
+  #sentEpochs: readonly Epoch[] | undefined;
   #running = 0;
   #starting = false;
   #reading = true;
@@ -118,21 +118,21 @@ export class ProtocolConnection {
   }
 
   heartbeat(frame: string): void {
-    if (!this.#closed && !this.#finished && this.#outlet.isWritable() && !this.#tellEpochs())
+    if (!this.#closed && !this.#finished && this.#outlet.isWritable() && !this.#sendEpochs())
       this.#outlet.send(frame);
   }
 
   /** Sends a heartbeat if the epochs have changed, so that the client knows the term of each revision that follows [W-16]. */
-  #tellEpochs(): boolean {
+  #sendEpochs(): boolean {
     const epochs = this.#api.service.epochs();
-    if (epochs === this.#toldEpochs || !epochs?.length) return false;
-    this.#toldEpochs = epochs;
+    if (epochs === this.#sentEpochs || !epochs?.length) return false;
+    this.#sentEpochs = epochs;
     this.#outlet.send(formatNotification('heartbeat', { ...this.#api.heartbeat(), epochs }));
     return true;
   }
 
   #send(text: string, values?: readonly ByteString[]): void {
-    this.#tellEpochs();
+    this.#sendEpochs();
     this.#outlet.send(text, values);
   }
 

@@ -18,7 +18,7 @@ import {
 } from '../../incomplete-messages.ts';
 import type { JsonApi } from '../json-api.ts';
 import { HealthNotices } from './health-notices.ts';
-import { FlushTurn, Outbox } from './outbox.ts';
+import { FlushScheduler, Outbox } from './outbox.ts';
 import { ProtocolConnection } from './protocol-connection.ts';
 
 export interface WebSocketApiOptions extends IncompleteMessageLimits {
@@ -37,7 +37,7 @@ export class WebSocketApi {
   readonly #options: WebSocketApiOptions;
   readonly #server: WebSocketServer;
   readonly #connections = new Set<Connection>();
-  readonly #turn = new FlushTurn();
+  readonly #flusher = new FlushScheduler();
   readonly #heartbeats: Heartbeats<Connection>;
   readonly #notices: HealthNotices;
   #isStopping = false;
@@ -89,7 +89,7 @@ export class WebSocketApi {
       const connection = new Connection(webSocket, socket, {
         ...this.#options,
         caller,
-        turn: this.#turn,
+        turn: this.#flusher,
       });
       this.#connections.add(connection);
       // The first frame identifies the member to the client [W-10].
@@ -136,7 +136,7 @@ export class WebSocketApi {
 
 interface ConnectionOptions extends WebSocketApiOptions {
   readonly caller: Caller;
-  readonly turn: FlushTurn;
+  readonly turn: FlushScheduler;
 }
 
 class Connection {
