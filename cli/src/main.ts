@@ -51,9 +51,9 @@ async function loadProgram(args: readonly string[], io: Io): Promise<Program> {
     case 'get':
     case 'put':
     case 'del':
-      return programWith({ verbs: (await import('./keys/keys.ts')).keyCommands }, io, args);
+      return programWith({ commands: (await import('./keys/keys.ts')).keyCommands }, io, args);
     case 'lock':
-      return programWith({ verbs: (await import('./locks/locks.ts')).lockCommands }, io, args);
+      return programWith({ commands: (await import('./locks/locks.ts')).lockCommands }, io, args);
     default:
       return (await import('./program.ts')).buildProgram(io, args);
   }

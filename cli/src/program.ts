@@ -35,5 +35,5 @@ const commands = {
 
 /** @param args see {@link programWith}. */
 export function buildProgram(io: Io, args?: readonly string[]): Program {
-  return programWith({ verbs: commands, localAccess }, io, args);
+  return programWith({ commands: commands, localAccess }, io, args);
 }

@@ -40,14 +40,14 @@ export interface Program {
 }
 
 interface Commands {
-  readonly verbs: CommandDefinitions;
+  readonly commands: CommandDefinitions;
   /** Required if the commands include `reboot`. */
   readonly localAccess?: () => LocalAccess | undefined;
 }
 
 /** @param args the command line. Commands that it does not name get no options, which shortens startup. */
 export function programWith(
-  { verbs, localAccess }: Commands,
+  { commands, localAccess }: Commands,
   io: Io,
   args?: readonly string[],
 ): Program {
@@ -60,7 +60,7 @@ export function programWith(
   const needsAll = args === undefined || args.includes('help') || args.includes('completion');
   const needs = (command: Command): boolean =>
     needsAll || args.includes(command.name()) || args.includes(command.alias());
-  addCommands(program, verbs, { context, setExitCode, needs });
+  addCommands(program, commands, { context, setExitCode, needs });
   withExamples(program, firstSteps).addHelpText('after', furtherHelp);
   return { command: program, context, exitCode: () => exitCode };
 }

@@ -75,8 +75,8 @@ test('the first help has the four uses and the global options, in 45 lines', asy
 
 test("help commands lists every command once, with the extras last", async () => {
   const sections = sectionsOf(await help('commands'));
-  const verbs = below(program).filter(({ commands }) => commands.length === 0);
-  assert.deepEqual(sections.flatMap(([, names]) => names).sort(), verbs.map(nameOf).sort());
+  const commands = below(program).filter(({ commands }) => commands.length === 0);
+  assert.deepEqual(sections.flatMap(([, names]) => names).sort(), commands.map(nameOf).sort());
   assert.deepEqual(sections.at(-1), [
     extrasHeading,
     [

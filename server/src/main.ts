@@ -202,10 +202,10 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
     return prepareReplacement(error, config, data, addressesKnownTo(running));
   };
   closers.push(closeMember);
-  const schemaJudge = new SchemaThread();
-  closers.push(() => schemaJudge.close());
+  const schemaValidator = new SchemaThread();
+  closers.push(() => schemaValidator.close());
   const service = new MemberService({
-    schemaJudge,
+    schemaValidator,
     limits: requestLimitsOf(config),
     store: new MemberStore(running),
     version,

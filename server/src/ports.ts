@@ -154,7 +154,7 @@ export interface Credentials {
   hash(password: string): Promise<string>;
   matches(password: string, hash: string): Promise<boolean>;
   /** Returns a random secret for signing tokens. */
-  drawSecret(): string;
+  generateSecret(): string;
   /** Returns the same fingerprint for the same text within this process. The text cannot be recovered from it. */
   fingerprint(text: string): string;
 }

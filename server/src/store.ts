@@ -443,7 +443,7 @@ export interface Store {
   snapshot(options: BackupOptions, format?: 'etcd'): Promise<SnapshotStream>;
   openWatchStream(sink: WatchSink): WatchStream;
   /** Finds an entry's queue position in this member's applied state. */
-  standing(place: Place): Promise<Stamped<QueuePosition>>;
+  queuePosition(place: Place): Promise<Stamped<QueuePosition>>;
   /** Resolves when the member has applied `revision`. */
   waitForRevision(revision: number): Promise<void>;
   /** Resolves after a linearizable read without keys, which proves that a quorum is available. */

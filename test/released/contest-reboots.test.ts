@@ -237,9 +237,9 @@ await withVersions(['a5d7deb'], ([old]) => {
     second.agentVersion = old;
     second.startAgent();
     await nearEndOfDrain(fleet, first);
-    second.turnRed('refused');
+    second.failChecks('refused');
     await fleet.inState('db-1', 'waiting');
-    second.turnRed(undefined);
+    second.failChecks(undefined);
     await fleet.inState('db-1', 'done');
     assert.match(
       (await reasonsOf(fleet, 'given back')).join(),
@@ -266,14 +266,14 @@ await withVersions(releasesSince('085b682'), (versions) => {
       fleet.addCoordinator(undefined, second);
       const [one, other] = machines;
       await nearEndOfDrain(fleet, one);
-      other.turnRed('refused');
+      other.failChecks('refused');
       await fleet.inState('db-1', 'waiting');
       assert.deepEqual([one.running, drained.size], ['v1', 0]);
       assert.match(
         (await reasonsOf(fleet, 'given back')).join(),
         /(down: db-2|db-2 (fails|is failing) its checks)$/,
       );
-      other.turnRed(undefined);
+      other.failChecks(undefined);
       await fleet.inState('db-1', 'done');
     });
   }
@@ -339,7 +339,7 @@ await withVersions(releasesSince('085b682'), (released) => {
       stand(fleet, version);
       const first = fleet.add('first', { group: 'early', ...slow }, version);
       first.habits.installed = 'v2';
-      first.habits.comesUp = () => first.turnRed('no network');
+      first.habits.comesUp = () => first.failChecks('no network');
       await fleet.inState('first', 'failed');
       await assertObeysStop(fleet);
     });
@@ -361,12 +361,12 @@ await withVersions(releasesSince('085b682'), (released) => {
       const first = fleet.add('first', { group: 'early', ...slow });
       first.habits.installed = 'v2';
       await fleet.inState('first', 'done');
-      first.turnRed('it leaks memory');
+      first.failChecks('it leaks memory');
       await fleet.pass(90_000);
       assert.equal(await coordinatorOf(fleet), present.name);
       resign();
       // Only the block holds the version back now.
-      first.turnRed(undefined);
+      first.failChecks(undefined);
       await fleet.group('web', { ...policy, canaryForMs: 1_000 });
       await fleet.pass(90_000);
       assert.equal(await coordinatorOf(fleet), version.name);

@@ -33,7 +33,7 @@ class Stage extends ScriptedCluster {
     for (let at = 0; at < 50; at++) this.put(`k${at}`, 'v');
     this.follow('delete', this.store(host).run('kv.deleteRange', { ...all, prevKv: false }));
     const { applying } = this.memberOf(this.leader);
-    this.until(() => !applying.isWhole, 'the leader applies the command');
+    this.until(() => !applying.isConsistent, 'the leader applies the command');
   }
 
   follow(name: string, promise: Promise<unknown>): void {
@@ -86,7 +86,7 @@ test('a deletion through a follower ends when the leader has applied it, too', a
   const { applying } = stage.memberOf(stage.leader);
   const later = stage.store(follower).waitForRevision(52);
   await stage.next(later);
-  assert.equal(applying.isWhole, true);
+  assert.equal(applying.isConsistent, true);
   const read = stage.store(stage.leader).run('kv.range', count, { serializable: false });
   assert.equal((await stage.next(read)).value.count, 0);
 });

@@ -14,7 +14,7 @@ export const worldNames = [
   'liveness',
   'backends',
   'disks',
-  'slips',
+  'mistakes',
   'gateway',
 ] as const;
 

@@ -9,7 +9,7 @@ const seeds = [115, ...Array.from({ length: 21 }, (_, at) => at + 1)];
 test("no operator mistake causes a split brain, and every member can rejoin", async () => {
   const reports: Record<string, number>[] = [];
   for (const seed of seedsToRun(seeds, 12)) {
-    const replay = `replay with: npm run sim -- --world slips --seeds 1 --from ${seed}`;
+    const replay = `replay with: npm run sim -- --world mistakes --seeds 1 --from ${seed}`;
     reports.push(
       await makeMistakes(seed).catch((cause) => Promise.reject(new Error(replay, { cause }))),
     );

@@ -65,7 +65,7 @@ export const worlds: Readonly<Record<WorldName, (seed: number) => Promise<WorldR
   jobs: async (seed) =>
     jobDays(seed, seed % 4 === 0 ? await versionOf(recentRelease(seed / 4)) : present),
   disks: rollBackDisk,
-  slips: makeMistakes,
+  mistakes: makeMistakes,
   gateway: (seed) => stormGateways(seed),
   application: async (seed) => {
     const { violations, reached } = await badDays(seed, new Random(seed));

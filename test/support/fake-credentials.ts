@@ -45,7 +45,7 @@ export class FakeCredentials implements Credentials {
     for (const answer of held) answer();
   }
 
-  drawSecret(): string {
+  generateSecret(): string {
     return `secret ${++this.#secrets}`;
   }
 

@@ -83,8 +83,8 @@ export class InProcessUpstream implements Upstream {
   ): Promise<MessageShape<Method['output']>> {
     return new Promise((resolve, reject) => {
       const answers: ResponseSink<unknown> = {
-        hasRoom: () => true,
-        onRoom: () => {},
+        canSend: () => true,
+        onWritable: () => {},
         send: (answer) => resolve(messageOf(method, answer)),
         sendEncoded: (...parts) => resolve(decoded(method, Buffer.concat(parts))),
         end: (error) => reject(error ?? new Error('the call ended without a response')),
@@ -167,8 +167,8 @@ class InProcessStream {
       this.#wake();
     };
     this.#requests = run(callWith({ hasleader: 'true' }), {
-      hasRoom: () => this.#received.length < 100,
-      onRoom: () => {},
+      canSend: () => this.#received.length < 100,
+      onWritable: () => {},
       send: (answer) => receive(messageOf(method, answer)),
       sendEncoded: (...parts) => receive(decoded(method, Buffer.concat(parts))),
       end: (error) => this.#end(error),

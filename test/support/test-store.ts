@@ -228,7 +228,7 @@ const log: Partial<Wal> = {
   appendedBytes: 0,
   writeSeconds: new Histogram([]),
   queuedBytes: () => 0,
-  measureRoom: () => ({ freeBytes: Infinity, totalBytes: Infinity, segmentBytes: 1 }),
+  measureDisk: () => ({ freeBytes: Infinity, totalBytes: Infinity, segmentBytes: 1 }),
   takeSlowestMs: () => 0,
   append: (_write, durable) => durable(),
 };

@@ -7,7 +7,7 @@ export const auth = group({
   description:
     'Enables and disables authentication. When it is enabled, every request must be made as a ' +
     "user (--user or --token), and that user's roles determine which keys it can read and write.",
-  verbs: [
+  commands: [
     defineCommand({
       usage: 'enable',
       summary: 'enable authentication',

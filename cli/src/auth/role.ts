@@ -9,7 +9,7 @@ export const role = group({
   name: 'role',
   summary: 'manage roles and their permissions',
   description: "Manages the cluster's roles. Requires the root role.",
-  verbs: [
+  commands: [
     defineCommand({
       usage: 'add <role>',
       summary: 'create a role',

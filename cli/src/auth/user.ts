@@ -9,7 +9,7 @@ export const user = group({
   name: 'user',
   summary: 'manage users and their passwords and roles',
   description: "Manages the cluster's users. Requires the root role.",
-  verbs: [
+  commands: [
     defineCommand({
       usage: 'add <name>',
       summary: 'create a user',

@@ -4,8 +4,8 @@ export const certs = group({
   name: 'certs',
   summary: 'create TLS certificates for testing',
   description: 'Creates certificates for clients and members.',
-  hasHelpVerb: true,
-  verbs: [
+  hasHelpCommand: true,
+  commands: [
     defineCommand({
       usage: 'dev',
       summary: 'create a CA and certificates for a server, a peer and a client',

@@ -11,7 +11,7 @@ export const checkCommands = [
     name: 'endpoint',
     summary: 'check endpoint status and health',
     description: 'Checks each endpoint in --endpoints.',
-    verbs: [statusCommand('endpoint status'), healthCommand('endpoint health')],
+    commands: [statusCommand('endpoint status'), healthCommand('endpoint health')],
   }),
 ];
 
@@ -62,7 +62,7 @@ lockstep compact 2`,
     description:
       'Lists and disarms alarms. While the nospace alarm is active, the cluster rejects writes ' +
       'that need more space.',
-    verbs: [
+    commands: [
       defineCommand({
         usage: 'list',
         summary: 'list active alarms',

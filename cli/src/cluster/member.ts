@@ -16,7 +16,7 @@ export const member = group({
   name: 'member',
   summary: 'manage cluster membership',
   description: 'Lists and changes the members of the cluster.',
-  verbs: [
+  commands: [
     ...setupCommands,
     defineCommand({
       usage: 'list',

@@ -12,7 +12,7 @@ export interface DirectoryOptions {
   readonly hidden: boolean;
   /** Remove one line break at the end of each value. */
   readonly trimNewline: boolean;
-  readonly room: RequestLimits;
+  readonly capacity: RequestLimits;
 }
 
 /** Bounds the memory for values. */
@@ -153,7 +153,7 @@ export class Directory implements Target {
   }
 
   #fits(path: string, { size }: Stats): boolean {
-    const most = valueBytesMax(Buffer.from(this.#prefix + path), this.#options.room);
+    const most = valueBytesMax(Buffer.from(this.#prefix + path), this.#options.capacity);
     if (size <= most) return true;
     const shown = printableText(path);
     this.#problems.push(

@@ -30,7 +30,7 @@ export async function exportFolder(
       `${file} is not a regular file; omit the file to print the document instead`,
     );
   const prefix = folderPrefix(given);
-  const { values, outer, doubt } = await withClient(context, (client) =>
+  const { values, outer, warning } = await withClient(context, (client) =>
     readFolder(client, { prefix }),
   );
   if (!values.some(isValue))
@@ -47,7 +47,7 @@ export async function exportFolder(
       before,
       mode: before?.mode ?? 0o600,
     });
-  if (doubt !== undefined && format !== 'env') warn(io, doubt);
+  if (warning !== undefined && format !== 'env') warn(io, warning);
   for (const problem of problems) warn(io, problem);
   return problems.length === 0 ? exitCodes.ok : exitCodes.refused;
 }

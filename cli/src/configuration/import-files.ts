@@ -101,13 +101,13 @@ async function readAll(
 export async function importDirectory(
   context: Context,
   source: Source,
-  reading: Omit<DirectoryOptions, 'room'>,
+  reading: Omit<DirectoryOptions, 'capacity'>,
   options: ApplyOptions,
 ): Promise<number> {
   const { path, deletes } = source;
   const prefix = folderPrefix(source.prefix);
   return apply(context, options, async (client, note) => {
-    const directory = new Directory(path, prefix, { ...reading, room: await readLimits(client) });
+    const directory = new Directory(path, prefix, { ...reading, capacity: await readLimits(client) });
     if (directory.skipped.length > 0) {
       const names = directory.skipped.map(printableText);
       warn(context.io, `skipped ${shortList(names, ', ')}`);

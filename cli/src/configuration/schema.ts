@@ -19,7 +19,7 @@ export const schema = group({
   description:
     'Manages JSON Schemas. Members reject any write that would leave the keys under a prefix in ' +
     'violation of its schema.',
-  verbs: [
+  commands: [
     defineCommand({
       usage: 'set <prefix> <file>',
       summary: 'set the schema for a prefix',

@@ -55,7 +55,7 @@ async function untilElected(
   const { signal } = waiting;
   let timer: NodeJS.Timeout | undefined;
   if (waitMs !== undefined) {
-    const store = new StoreWait(context, client, { waitMs, patienceMs: waitMs, signal });
+    const store = new StoreWait(context, client, { waitMs, retryForMs: waitMs, signal });
     await store.untilAnswered((call) => election.candidates(call));
     timer = setTimeout(late, Math.max(1, waitMs - store.passedMs));
   }

@@ -79,12 +79,12 @@ interface SyncJob {
   readonly withShapes: boolean;
   layout(own: Folder, defaults: Folder | undefined, present: Buffer): Layout;
   /** Returns the names that are currently on disk but missing from the layout. */
-  lacking(layout: Layout, present: Buffer): readonly string[];
+  missingFrom(layout: Layout, present: Buffer): readonly string[];
 }
 
 interface Folder {
   readonly prefix: string;
-  readonly filling: ContentLevel;
+  readonly contentLevel: ContentLevel;
   readonly values: readonly NamedValue[];
   /** The shape inherited from parent folders. */
   readonly outer: Shape | undefined;
@@ -119,7 +119,7 @@ export async function syncFiles(context: Context, request: FilesRequest): Promis
       }
       return rendering.singleFile(file, values, { ...document, outer, defaults }, present);
     },
-    lacking: ({ files }, present) =>
+    missingFrom: ({ files }, present) =>
       format === undefined || rendering === undefined
         ? record.files.filter((name) => !files.has(name))
         : rendering.missingNames(present, Buffer.concat([...files.values()]), format),
@@ -178,7 +178,7 @@ async function follow(
   const queue = new RunQueue<undefined>({ ...job.policy, retries: true });
   const stop = (): void => queue.end();
   signal.addEventListener('abort', stop, { once: true });
-  const progress: Progress = { said: [], read: historyOf(client), written: undefined };
+  const progress: Progress = { warned: [], read: historyOf(client), written: undefined };
   const following = (async (): Promise<void> => {
     for await (const _ of cache.changes({ signal })) {
       progress.read = historyOf(client);
@@ -249,8 +249,8 @@ function folderIn({ cache, formerShapes }: FollowedFolders, prefix: string): Fol
   const own = settingsIn(cache, prefix).filter((kv) => !isLockKey(kv));
   const values = own.map((kv) => namedValue(kv, prefix));
   const hasSettings = values.some((one, at) => isValue(one) && own[at]?.lease === noLease);
-  const filling = hasSettings ? 'settings' : values.some(isValue) ? 'leased keys' : 'nothing';
-  return { prefix, filling, values, outer: outerIn(cache, prefix, formerShapes) };
+  const contentLevel = hasSettings ? 'settings' : values.some(isValue) ? 'leased keys' : 'nothing';
+  return { prefix, contentLevel, values, outer: outerIn(cache, prefix, formerShapes) };
 }
 
 /** Returns false for a candidate, and for an entry without a kind: both may hold an address. */
@@ -281,7 +281,7 @@ type History = ReturnType<typeof historyOf>;
 
 interface Progress {
   /** The warnings of the last update, which are not printed again. */
-  said: readonly string[];
+  warned: readonly string[];
   /** The history of the keys in the cache. The client learns of a new one before the cache. */
   read: History;
   /** The history of the keys in the files; undefined before the first update. */
@@ -368,7 +368,7 @@ async function update(
   const folders = defaults === undefined ? [own] : [own, defaults];
   const source: Source = {
     history: [progress.read?.clusterId, progress.read?.historyId].flatMap((id) => id ?? []),
-    folders: Object.fromEntries(folders.map((one) => [one.prefix, one.filling])),
+    folders: Object.fromEntries(folders.map((one) => [one.prefix, one.contentLevel])),
   };
   const isFirst = progress.written === undefined;
   const layout = job.layout(own, defaults, present);
@@ -377,14 +377,14 @@ async function update(
     file === undefined || present.length > 0 ? lostFolder(store, source, job, progress) : undefined;
   const empty = emptied ?? (isFirst ? suspectEmptyFolder(source, job, present, layout) : undefined);
   const hasLoss = !isStoreRestored(store.client) && hasLostData(record, source);
-  const lost = hasLoss ? job.lacking(layout, present) : [];
+  const lost = hasLoss ? job.missingFrom(layout, present) : [];
   const stays = empty !== undefined || (file !== undefined && lost.length > 0);
   const warnings = [
     ...lossWarnings(empty, lost, file),
     ...(stays ? [] : [...warningsOf(folders, hidden, isFirst), ...problems]),
   ];
-  for (const warning of warnings) if (!progress.said.includes(warning)) warn(io, warning);
-  progress.said = warnings;
+  for (const warning of warnings) if (!progress.warned.includes(warning)) warn(io, warning);
+  progress.warned = warnings;
   if (emptied !== undefined)
     await record.change({ wasEmptied: true }).catch((error: unknown) => warn(io, messageOf(error)));
   if (stays) return { exitCode: exitCodes.refused, failures: [], canRetry: false };

@@ -38,16 +38,16 @@ lockstep jobs mail/ --output table`,
     return {
       prefix,
       check,
-      order: name === undefined ? undefined : { name, give: jobActionOf(prefix) },
+      action: name === undefined ? undefined : { name, perform: jobActionOf(prefix) },
     };
   },
-  table: { except: ({ prefix, order }, name) => order && `"${name} ${prefix}"` },
-  async run(context, { prefix, check, order }) {
-    if (order === undefined) return list(context, prefix, check);
-    const { name, give } = order;
+  table: { except: ({ prefix, action }, name) => action && `"${name} ${prefix}"` },
+  async run(context, { prefix, check, action }) {
+    if (action === undefined) return list(context, prefix, check);
+    const { name, perform } = action;
     const { line, facts } = await withClient(context, async (client) => {
       if (prefix !== 'remove') await refuseCommand(client, name, prefix);
-      return give(client, name, context);
+      return perform(client, name, context);
     });
     return { json: { name, ...facts }, text: `${printableText(name)}: ${line}\n` };
   },
@@ -100,11 +100,11 @@ const jobActions: Readonly<Record<string, JobAction>> = {
   },
 };
 
-async function refuseCommand(client: Client, name: string, order: string): Promise<void> {
+async function refuseCommand(client: Client, name: string, action: string): Promise<void> {
   const { inspectJob } = await import('@lockstep/election');
   const { jobsNamed } = await import('@lockstep/election/internal');
   const job =
-    order === 'resume' ? (await jobsNamed(client, name))[0] : await inspectJob(client, name);
+    action === 'resume' ? (await jobsNamed(client, name))[0] : await inspectJob(client, name);
   if (job.schedule?.kind !== 'command') return;
   throw new UsageError(
     `${JSON.stringify(name)} is started by cron, so it can only be run or paused on its own hosts`,
@@ -112,8 +112,8 @@ async function refuseCommand(client: Client, name: string, order: string): Promi
 }
 
 function jobActionOf(word: string): JobAction {
-  const order = Object.hasOwn(jobActions, word) ? jobActions[word] : undefined;
-  if (order !== undefined) return order;
+  const action = Object.hasOwn(jobActions, word) ? jobActions[word] : undefined;
+  if (action !== undefined) return action;
   throw new UsageError(
     `unknown action "${printableText(word)}": expected run, pause, resume or remove; to list jobs, pass a single prefix`,
   );

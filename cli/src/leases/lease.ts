@@ -19,7 +19,7 @@ export const lease = group({
     'Manages leases. A lease that is not renewed within its TTL expires, and its keys are ' +
     'deleted. Lease IDs are printed in decimal, and accepted in decimal or in hexadecimal with a ' +
     '0x prefix.',
-  verbs: [
+  commands: [
     defineCommand({
       usage: 'grant <ttl>',
       summary: 'create a lease with a TTL in seconds',

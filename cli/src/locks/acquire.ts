@@ -75,8 +75,8 @@ async function holdFor(
     return exitCodes[obstacle.kind];
   }
   const { waitMs } = request.waitTime;
-  const patienceMs = retryForMsOf(request, startLimit);
-  const store = new StoreWait(context, client, { waitMs, patienceMs, signal: waiting.signal });
+  const retryForMs = retryForMsOf(request, startLimit);
+  const store = new StoreWait(context, client, { waitMs, retryForMs, signal: waiting.signal });
   const open = (call: CallOptions): Promise<Session> =>
     Session.open(client, { ttl, marginMs, releaseOnDeath: true, ...call });
   const endWatch = await (firstStart &&

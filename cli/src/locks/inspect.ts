@@ -15,7 +15,7 @@ export const inspect = group({
   summary: 'show holders and waiters of locks, semaphores and elections',
   description:
     'Shows who holds a lock, a semaphore permit or leadership, and who is waiting for it.',
-  verbs: [
+  commands: [
     defineCommand({
       usage: 'lock [name]',
       summary: "list active locks, or show a lock's holder and waiters",

@@ -9,7 +9,7 @@ export const semaphore = group({
   description:
     'A semaphore grants permits up to a limit. The limit is stored in the cluster and can be ' +
     'changed while permits are held. "lockstep inspect semaphore NAME" shows the holders.',
-  verbs: [
+  commands: [
     defineCommand({
       usage: 'acquire <name> [command...]',
       shownUsage: '[options] <name> [-- command...]',

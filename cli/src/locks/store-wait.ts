@@ -10,7 +10,7 @@ interface StoreWaitLimits {
   /** --wait. Undefined if it is not given. */
   readonly waitMs: number | undefined;
   /** How long to keep retrying a request. */
-  readonly patienceMs: number;
+  readonly retryForMs: number;
   readonly signal: AbortSignal;
 }
 
@@ -35,14 +35,14 @@ export class StoreWait {
   /** @throws the signal's reason; the error of the last attempt. */
   async untilAnswered<Result>(request: (call: CallOptions) => Promise<Result>): Promise<Result> {
     const { io, timeoutMs: usualMs } = this.#context;
-    const { waitMs = Number.POSITIVE_INFINITY, patienceMs, signal } = this.#limits;
+    const { waitMs = Number.POSITIVE_INFINITY, retryForMs, signal } = this.#limits;
     for (;;) {
-      const leftMs = (this.#hasWaited ? patienceMs : waitMs) - this.passedMs;
+      const leftMs = (this.#hasWaited ? retryForMs : waitMs) - this.passedMs;
       const timeoutMs = Math.ceil(Math.min(usualMs, Math.max(leftMs, connectMsMin)));
       try {
         return await request({ signal, timeoutMs });
       } catch (error) {
-        if (!isOutage(error) || this.passedMs + retryMs >= patienceMs) throw error;
+        if (!isOutage(error) || this.passedMs + retryMs >= retryForMs) throw error;
         // Cron would mail it. If the wait fails, its error says the same.
         if (!this.#hasWaited && io.stderr.isTTY === true)
           warn(io, 'no member is responding; still waiting');

@@ -18,7 +18,7 @@ export const reboot = group({
     'Reboots a fleet of hosts for OS updates, within limits and maintenance windows, and ' +
     'only as long as rebooted hosts come back healthy. An agent on each host requests a ' +
     "slot and releases it once the host's checks pass. HOST is a host's ID or name.",
-  verbs: {
+  commands: {
     'Set up:': setupCommands,
     'Set policies:': [groups, fleet],
     'Inspect:': [...statusCommands, history],

@@ -174,20 +174,20 @@ interface Group {
   readonly place?: HelpPlacement;
   readonly description: string;
   /** Whether commander adds its `help` subcommand to the group. */
-  readonly hasHelpVerb?: true;
-  readonly verbs: CommandDefinitions;
+  readonly hasHelpCommand?: true;
+  readonly commands: CommandDefinitions;
 }
 
 /** A list, or a list for each heading in the help. */
 export type CommandDefinitions = CommandDefinition[] | Readonly<Record<string, readonly CommandDefinition[]>>;
 
-export function group({ name, summary, place, description, hasHelpVerb, verbs }: Group): CommandDefinition {
+export function group({ name, summary, place, description, hasHelpCommand, commands }: Group): CommandDefinition {
   return (parent, program) => {
     const command = parent.command(name).summary(summary).description(description);
     placements.set(command, place);
     command.addHelpText('after', globalOptionsHelp);
-    if (!hasHelpVerb) command.helpCommand(false);
-    if (program.needs(command)) addCommands(command, verbs, program);
+    if (!hasHelpCommand) command.helpCommand(false);
+    if (program.needs(command)) addCommands(command, commands, program);
   };
 }
 

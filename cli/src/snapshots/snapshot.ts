@@ -10,7 +10,7 @@ export const snapshot = group({
   name: 'snapshot',
   summary: 'save, verify and restore backups',
   description: 'Saves, verifies and restores backups of the store.',
-  verbs: [
+  commands: [
     defineCommand({
       usage: 'save <file>',
       summary: 'save a backup to a file',

@@ -92,16 +92,16 @@ async function stop(
   // A framework hook may have closed the client, in which case `before` is waiting for the tasks
   // too.
   const mayAwaitClose = client.closing.aborted;
-  if (!mayAwaitClose) preparation.judge();
+  if (!mayAwaitClose) preparation.check();
   const isDrained = await life.close(wire, leftMs());
   if (!isDrained) onCutOff();
   // Work that still runs must end with the process, before its lease expires.
   const restMs = (): number => (isDrained ? Math.max(leftMs(), afterMsMin) : afterMsMin);
   if (mayAwaitClose) await preparation.wait(restMs());
-  const isPrepared = preparation.judge();
+  const isPrepared = preparation.check();
   const cleanUp = new ShutdownHook(clock, 'after', after);
   await cleanUp.wait(restMs());
-  return cleanUp.judge() && isPrepared && isDrained;
+  return cleanUp.check() && isPrepared && isDrained;
 }
 
 /** A call of `before` or `after`. */
@@ -134,7 +134,7 @@ class ShutdownHook {
   }
 
   /** Returns whether the hook had succeeded when this was first called, and warns once if not. */
-  judge(): boolean {
+  check(): boolean {
     const outcome = this.#outcome;
     if (this.#succeeded === undefined && outcome !== 'succeeded') {
       const problem =

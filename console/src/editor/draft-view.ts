@@ -30,11 +30,11 @@ export function draftForm(console: Console, open: OpenKey, draft: Draft): Templa
     focus('key-title');
   };
   const { text, form } = draft;
-  const validation = console.schemaCheck.verdictOn({ key: open.key, text, form });
+  const validation = console.schemaCheck.validate({ key: open.key, text, form });
   const label = `New value, as ${formLabels[form]}`;
   return html`
     <form class="value" @submit=${save} @keydown=${submitOnCtrlEnter}>
-      <div role="alert">${open.isOvertaken ? conflict(console, open, draft) : nothing}</div>
+      <div role="alert">${open.hasConflict ? conflict(console, open, draft) : nothing}</div>
       <div class="bar">
         <h3>New value</h3>
         ${formChoice('draft-form', draft.form, (chosen) => open.chooseDraft(chosen))}
@@ -42,7 +42,7 @@ export function draftForm(console: Console, open: OpenKey, draft: Draft): Templa
       ${valueField('draft', { text, isJson: form === 'json', label, edited: (typed) => open.type(typed) })}
       <div role="status">${typeChange(console, open, draft)}</div>
       <div class="actions">
-        <button class="primary" type="submit" ?disabled=${open.isBusy || open.isOvertaken}
+        <button class="primary" type="submit" ?disabled=${open.isBusy || open.hasConflict}
           aria-keyshortcuts="Control+Enter">${open.isBusy ? 'Saving…' : 'Save'}</button>
         <button type="button" @click=${cancel}>Cancel</button>
         <span class="quiet hint"><kbd>Ctrl</kbd> <kbd>Enter</kbd> to save</span>

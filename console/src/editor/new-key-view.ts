@@ -24,7 +24,7 @@ export function newKeyPanel(console: Console, made: NewKey): TemplateResult {
   };
   const { text, form } = made;
   const key = bytesFromText(made.key) ?? emptyBytes;
-  const validation = console.schemaCheck.verdictOn({ key, text, form });
+  const validation = console.schemaCheck.validate({ key, text, form });
   const refusal = made.valueFault ?? made.fault;
   return html`
     <section class="panel side detail" aria-label="New key">

@@ -28,7 +28,7 @@ test('a draft is overtaken by another value with the same revision', async (t) =
   t.after(() => open.close());
   await cluster.advance(100);
   open.edit();
-  assert.equal(open.isOvertaken, false);
+  assert.equal(open.hasConflict, false);
   open.resume({ ...open.draft, base: { modRevision: header.revision, wireValue: 'blue' } });
-  assert.equal(open.isOvertaken, true);
+  assert.equal(open.hasConflict, true);
 });

@@ -100,7 +100,7 @@ export class OpenKey {
   }
 
   /** True if another client has changed the key since the edit began. */
-  get isOvertaken(): boolean {
+  get hasConflict(): boolean {
     return (
       this.#draft !== undefined &&
       !this.#isBusy &&
@@ -170,7 +170,7 @@ export class OpenKey {
   /** Writes the draft if the key has not changed since the edit began. Never rejects. */
   async save(): Promise<void> {
     const draft = this.#draft;
-    if (draft === undefined || this.isOvertaken) return;
+    if (draft === undefined || this.hasConflict) return;
     const typed = parse(draft.text, draft.form, draft.model);
     if ('fault' in typed) this.#refuse(typed.fault);
     else if (await this.#write({ seen: draft.base, value: typed.bytes, outcome: 'was saved' }))
@@ -269,7 +269,7 @@ export class OpenKey {
     };
     const all = follow(this.#client, [arrayFromBytes(this.key)], { signal, retryAfter });
     for await (const { events, isFirst } of all) {
-      if (isFirst && this.#state !== 'reading') this.history.readAnew();
+      if (isFirst && this.#state !== 'reading') this.history.reread();
       if (isFirst && events.length === 0) {
         this.#kv = undefined;
         this.#state = 'absent';

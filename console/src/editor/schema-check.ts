@@ -70,7 +70,7 @@ export class SchemaCheck {
    * Returns the latest result for a key in this folder, and starts a check if the input has
    * changed.
    */
-  verdictOn(input: Input): Validation | undefined {
+  validate(input: Input): Validation | undefined {
     const { key, text, form } = this.#input ?? {};
     if (input.key !== key || input.text !== text || input.form !== form) {
       this.#input = input;

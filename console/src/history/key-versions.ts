@@ -51,7 +51,7 @@ export class KeyVersions {
   }
 
   /** Forgets the changes, which a restored store may not have. */
-  readAnew(): void {
+  reread(): void {
     this.#changes = [];
     this.#read().catch(() => {});
   }

@@ -176,7 +176,7 @@ export class KeyFeed {
     let from = range.from;
     let nextRenderAt = 0;
     for (const keysOnly of [false, true]) {
-      const limit = index.room;
+      const limit = index.capacityLeft;
       if (limit === 0) break;
       const scan = client.scan(selectorOf({ from, to: range.to }), { ...at, keysOnly, limit });
       for await (const chunk of scan.chunks()) {
@@ -190,7 +190,7 @@ export class KeyFeed {
       }
       if (index.withoutValue === 0 || from === range.to) break;
     }
-    if (index.room === 0 && from !== range.to)
+    if (index.capacityLeft === 0 && from !== range.to)
       await this.#countRest(index, { from, to: range.to }, at);
   }
 

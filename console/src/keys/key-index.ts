@@ -68,7 +68,7 @@ export class KeyIndex {
     return this.#version;
   }
 
-  get room(): number {
+  get capacityLeft(): number {
     return this.#limits.keys - this.#entries.length;
   }
 
@@ -85,7 +85,7 @@ export class KeyIndex {
     const key = bytesOf(kv.wireKey);
     const at = this.indexFor(key);
     const old = this.#entries[at]?.key === key ? this.#entries[at] : undefined;
-    if (at === this.#entries.length && (this.#more > 0 || this.room === 0)) {
+    if (at === this.#entries.length && (this.#more > 0 || this.capacityLeft === 0)) {
       if (kv.version === 1) this.#more++;
       return undefined;
     }
@@ -95,7 +95,7 @@ export class KeyIndex {
     const entry = { key, name: keyText(key), kv: kept, hasValue, isInternal: isInternal(kv) };
     this.#entries.splice(at, old === undefined ? 0 : 1, entry);
     this.#count(entry, 1);
-    if (this.room < 0) {
+    if (this.capacityLeft < 0) {
       this.#remove(this.#entries.length - 1);
       this.#more++;
     }

@@ -283,7 +283,7 @@ function exportContent(console: Console, exported: Export): TemplateResult {
         <p>${toolButton('eye', 'Show the file', () => set({ showsSecrets: true }))}</p>
       </div></div>`
     : html`<pre class="plan file" tabindex="0" role="group" aria-label="File contents">${file?.text.slice(0, previewCharactersMax)}</pre>`;
-  const problems = [file?.problems ?? [], file?.doubt ?? []]
+  const problems = [file?.problems ?? [], file?.warning ?? []]
     .flat()
     .map((problem) => failureText(problem));
   return html`

@@ -14,7 +14,7 @@ export interface ExportedFile {
   /** A sentence for each key that the format cannot hold. */
   readonly problems: readonly string[];
   /** A warning if the user may not read the types. */
-  readonly doubt: string | undefined;
+  readonly warning: string | undefined;
 }
 
 /** The keys of a folder as a file, as `lockstep export` writes it. */
@@ -68,11 +68,11 @@ export class Export {
   }
 
   async #render(): Promise<void> {
-    const { values, outer, doubt } = await this.#values;
+    const { values, outer, warning } = await this.#values;
     const { format, upcase } = this;
     const name = `${this.folder.split('/').at(-2) || 'keys'}.${format}`;
     const { files, problems } = renderedFile(name, values, { format, upcase, nested: true, outer });
-    this.#file = { name, text: new TextDecoder().decode(files.get(name)), problems, doubt };
+    this.#file = { name, text: new TextDecoder().decode(files.get(name)), problems, warning };
   }
 }
 

@@ -226,8 +226,8 @@ export class Election<Value = string> {
     const began = clock.now();
     const lease = leaseOptionsIn(this.#options);
     const open = this.#keys.kind === 'job' ? sharedSession : ownSession;
-    const sessionUse = await open(this.#client, lease, { signal, timeoutMs });
-    const { session } = sessionUse;
+    const sessionHandle = await open(this.#client, lease, { signal, timeoutMs });
+    const { session } = sessionHandle;
     const spent = clock.now() - began;
     const deadline = new WaitDeadline(session, {
       signal,
@@ -248,9 +248,9 @@ export class Election<Value = string> {
       deadline.signal.throwIfAborted();
       if (deadline.isTooLate) throw new ClosedError();
       const encode = (next: Value): Bytes => this.#encode(next);
-      return new Term({ sessionUse, entry, keys: this.#keys, encode });
+      return new Term({ sessionHandle, entry, keys: this.#keys, encode });
     } catch (error) {
-      sessionUse.end(last).catch(() => {});
+      sessionHandle.end(last).catch(() => {});
       throw error;
     } finally {
       deadline.stop();

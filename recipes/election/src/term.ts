@@ -7,7 +7,7 @@ import type { ElectionKeys } from './keys.ts';
 import type { SessionHandle } from './session-use.ts';
 
 export interface TermParts<Value> {
-  readonly sessionUse: SessionHandle;
+  readonly sessionHandle: SessionHandle;
   readonly entry: QueueEntry;
   readonly keys: ElectionKeys;
   encode(value: Value): Bytes;
@@ -24,12 +24,12 @@ export class Term<Value = string> extends Lock {
 
   /** @internal Use `election.campaign` or `election.run`. */
   constructor(parts: TermParts<Value>) {
-    const { sessionUse, entry } = parts;
-    super({ session: sessionUse.session, places: [entry], guards: [entry.condition] });
+    const { sessionHandle, entry } = parts;
+    super({ session: sessionHandle.session, places: [entry], guards: [entry.condition] });
     this.#parts = parts;
     const isOver = (): void => {
       // Otherwise, `resign` or `transferTo` releases the session.
-      if (this.#endReason === undefined && !this.isGivenUp) sessionUse.end(entry).catch(() => {});
+      if (this.#endReason === undefined && !this.isGivenUp) sessionHandle.end(entry).catch(() => {});
     };
     if (this.lost.aborted) isOver();
     else this.lost.addEventListener('abort', isOver, { once: true });
@@ -70,7 +70,7 @@ export class Term<Value = string> extends Lock {
     try {
       return await super.release();
     } finally {
-      await this.#parts.sessionUse.end();
+      await this.#parts.sessionHandle.end();
     }
   }
 
@@ -91,7 +91,7 @@ export class Term<Value = string> extends Lock {
    * @throws any write error, in which case the term has ended.
    */
   async transferTo(identity: string): Promise<void> {
-    const { sessionUse, entry, keys } = this.#parts;
+    const { sessionHandle, entry, keys } = this.#parts;
     this.assertHeld();
     const queue = await readCandidates(this.session.client, keys);
     const { id, kv } = successorIn(queue, entry.id, identity);
@@ -114,7 +114,7 @@ export class Term<Value = string> extends Lock {
       if (error instanceof LockLostError) this.#endReason = undefined;
       throw error;
     } finally {
-      await sessionUse.end(entry);
+      await sessionHandle.end(entry);
     }
   }
 }

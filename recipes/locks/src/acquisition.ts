@@ -24,7 +24,7 @@ export interface LockRequest<Held> {
   readonly client: Client;
   readonly source: SessionSource;
   readonly name: string;
-  readonly claims: readonly LockSpec[];
+  readonly specs: readonly LockSpec[];
   readonly signal: AbortSignal | undefined;
   readonly timeoutMs: number | undefined;
   readonly onQueued: ((position: number) => void) | undefined;
@@ -33,7 +33,7 @@ export interface LockRequest<Held> {
 
 /** Resolves when the lock is held. For errors, see `Lockable.acquire`. */
 export async function waitForLock<Held>(request: LockRequest<Held>): Promise<Held> {
-  const { client, source, name, claims, signal, timeoutMs } = request;
+  const { client, source, name, specs, signal, timeoutMs } = request;
   const beganAt = client.clock.now();
   const what = `the lock ${JSON.stringify(name)}`;
   const timed = (timeoutMs ?? signal) === undefined ? undefined : new TimedWait(request, beganAt);
@@ -49,7 +49,7 @@ export async function waitForLock<Held>(request: LockRequest<Held>): Promise<Hel
     if (timed?.rejoinAt !== undefined) await waitOutsideQueue(client, ends, timed.rejoinAt);
     const explain = closedErrorHere(client);
     const deadline = new WaitDeadline({ client }, ends);
-    const admission = admit(client, name, claims);
+    const admission = admit(client, name, specs);
     let lock: Held | undefined;
     try {
       if (admission.turn !== undefined) {
@@ -61,7 +61,7 @@ export async function waitForLock<Held>(request: LockRequest<Held>): Promise<Hel
       const session = deadline.openSession(source) ?? (await deadline.currentSession(source));
       const entries = await enqueueAndWait(request, session, deadline, timed);
       if (deadline.signal.aborted || deadline.isTooLate) return await abandonAndReject(entries, deadline);
-      lock = request.hold(ownershipOf(session, claims, entries));
+      lock = request.hold(ownershipOf(session, specs, entries));
       return lock;
     } catch (error) {
       if (error === shedError) continue;
@@ -101,7 +101,7 @@ function withCallerStack(error: unknown, signal: AbortSignal | undefined): unkno
 
 /** Resolves with undefined if the lock is not free. */
 export async function tryLock<Held>(request: LockRequest<Held>): Promise<Held | undefined> {
-  const { client, source, name, claims } = request;
+  const { client, source, name, specs } = request;
   const ends = { signal: request.signal, timeoutMs: undefined, what: name, outlastsClosing: true };
   for (;;) {
     const explain = closedErrorHere(client);
@@ -109,11 +109,11 @@ export async function tryLock<Held>(request: LockRequest<Held>): Promise<Held | 
     try {
       const { signal } = deadline;
       const session = await deadline.currentSession(source);
-      await removeAllStale(session, claims, { signal });
-      const entries = await takeIfFree(session, claims, signal);
+      await removeAllStale(session, specs, { signal });
+      const entries = await takeIfFree(session, specs, signal);
       if (entries === undefined) return undefined;
       if (deadline.isTooLate) return await abandonAndReject(entries, deadline);
-      return request.hold(ownershipOf(session, claims, entries));
+      return request.hold(ownershipOf(session, specs, entries));
     } catch (error) {
       if (!shouldRetry(error, source, false)) throw explain(error);
     } finally {
@@ -135,60 +135,60 @@ function shouldRetry(error: unknown, source: SessionSource, outlastsOutage: bool
 
 /** Enters the queues, and resolves when all entries have their turn. */
 async function enqueueAndWait(
-  { client, claims, onQueued }: LockRequest<unknown>,
+  { client, specs, onQueued }: LockRequest<unknown>,
   session: Session,
   deadline: WaitDeadline,
   timed: TimedWait | undefined,
 ): Promise<readonly QueueEntry[]> {
   const call = { signal: deadline.signal, timeoutMs: noDeadline };
   call.signal.throwIfAborted();
-  if (claims.some(({ stale }) => stale !== undefined)) await removeAllStale(session, claims, call);
+  if (specs.some(({ stale }) => stale !== undefined)) await removeAllStale(session, specs, call);
   // A semaphore has an additional condition, its limit. Checking it first saves two round trips.
-  const hasLimit = claims.some(({ admit }) => admit !== undefined);
-  const conditions = hasLimit ? await conditionsOf(claims, call, true) : undefined;
+  const hasLimit = specs.some(({ admit }) => admit !== undefined);
+  const conditions = hasLimit ? await conditionsOf(specs, call, true) : undefined;
   const entries = await (hasLimit
-    ? QueueEntry.takeOrQueue(session, claims, conditions, call)
-    : QueueEntry.take(session, claims, call));
+    ? QueueEntry.takeOrQueue(session, specs, conditions, call)
+    : QueueEntry.take(session, specs, call));
   if (entries.some(({ hasTurn }) => !hasTurn)) {
     const wasFree = conditions !== undefined;
-    await waitInQueues({ client, claims, entries, deadline, onQueued, wasFree, timed });
+    await waitInQueues({ client, specs, entries, deadline, onQueued, wasFree, timed });
   }
   return entries;
 }
 
 async function removeAllStale(
   session: Session,
-  claims: readonly LockSpec[],
+  specs: readonly LockSpec[],
   call: CallOptions,
 ): Promise<void> {
-  for (const { stale } of claims) {
+  for (const { stale } of specs) {
     if (stale !== undefined) await removeStaleEntries(session, stale, call);
   }
 }
 
 /** Returns the conditions for taking all the locks without waiting, or undefined if one is taken. */
 async function conditionsOf(
-  claims: readonly LockSpec[],
+  specs: readonly LockSpec[],
   call: CallOptions,
   willWait: boolean,
 ): Promise<readonly Compare[] | undefined> {
-  const conditions = await Promise.all(claims.map((claim) => claim.free(call, willWait)));
+  const conditions = await Promise.all(specs.map((spec) => spec.free(call, willWait)));
   return conditions.includes(undefined) ? undefined : conditions.flatMap((each) => each ?? []);
 }
 
 async function takeIfFree(
   session: Session,
-  claims: readonly LockSpec[],
+  specs: readonly LockSpec[],
   signal: AbortSignal,
 ): Promise<readonly QueueEntry[] | undefined> {
-  const conditions = await conditionsOf(claims, { signal }, false);
+  const conditions = await conditionsOf(specs, { signal }, false);
   if (conditions === undefined) return undefined;
   // Any new key below the name fails the conditions, so a retry might never succeed. The queue decides instead.
-  const entries = await QueueEntry.takeOrQueue(session, claims, conditions, { signal });
+  const entries = await QueueEntry.takeOrQueue(session, specs, conditions, { signal });
   if (entries.every(({ hasTurn }) => hasTurn)) return entries;
   try {
     const turns = entries.map(
-      (entry, at) => claims[at]?.tryAdmit?.(entry, signal) ?? entry.isNext(signal),
+      (entry, at) => specs[at]?.tryAdmit?.(entry, signal) ?? entry.isNext(signal),
     );
     if (!(await Promise.all(turns)).includes(false)) return entries;
     await leave(entries);
@@ -211,7 +211,7 @@ function abandonAndReject(entries: readonly QueueEntry[], deadline: WaitDeadline
 /** @throws LeaseLostError if the lease of the session has expired. */
 function ownershipOf(
   session: Session,
-  claims: readonly LockSpec[],
+  specs: readonly LockSpec[],
   entries: readonly QueueEntry[],
 ): Ownership {
   try {
@@ -221,6 +221,6 @@ function ownershipOf(
     leave(entries).catch(() => {});
     throw error;
   }
-  const guards = entries.map((entry, at) => claims[at]?.guard?.(entry) ?? entry.condition);
+  const guards = entries.map((entry, at) => specs[at]?.guard?.(entry) ?? entry.condition);
   return { session, places: entries, guards };
 }

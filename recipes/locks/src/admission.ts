@@ -31,11 +31,11 @@ export interface Admission {
   leave(wasGranted: boolean): void;
 }
 
-export function admit(client: Client, name: string, claims: readonly LockSpec[]): Admission {
+export function admit(client: Client, name: string, specs: readonly LockSpec[]): Admission {
   const runs = runsOf(client);
   // Deadlock detection only sees queued waiters, so those that already hold a lock must not be held
   // back behind the rest.
-  const isOwn = runs.some((run) => claims.some((claim) => run.isUnder(claim)));
+  const isOwn = runs.some((run) => specs.some((spec) => run.isUnder(spec)));
   const id = `${isOwn ? 'own' : runs.length > 0 ? 'nested' : 'plain'} ${name}`;
   const queues = queuesOf(client);
   const queue = queues.get(id) ?? { queued: 0, limit: queuedWaitsMax, held: undefined };
@@ -54,7 +54,7 @@ export function admit(client: Client, name: string, claims: readonly LockSpec[])
     if (wasQueued) queue.queued--;
     // Waits that are held back can be overtaken, so hold none back if they all fit.
     const isOverflowing = queue.queued + (queue.held?.size ?? 0) > queuedWaitsMax;
-    if (!isOverflowing || !Contention.of(client).activeShedding(claims))
+    if (!isOverflowing || !Contention.of(client).activeShedding(specs))
       queue.limit = queuedWaitsMax;
     else if (wasQueued) throttle(queue, wasGranted);
     refill(queue);

@@ -35,16 +35,16 @@ export class AllOf extends Lockable {
       );
     }
     super(session);
-    const claims = locks.flatMap((lock) => lock[lockSpecsOf]());
-    const ids = claims.map(({ lock }) => lock);
-    const twice = claims.find(({ lock }, at) => ids.indexOf(lock) !== at);
+    const specs = locks.flatMap((lock) => lock[lockSpecsOf]());
+    const ids = specs.map(({ lock }) => lock);
+    const twice = specs.find(({ lock }, at) => ids.indexOf(lock) !== at);
     if (twice !== undefined) {
       throw invalid(
         `the lock ${JSON.stringify(twice.name)} is listed twice and would wait for itself`,
       );
     }
     this.#locks = locks;
-    this.name = claims.map(({ name }) => name).join(', ');
+    this.name = specs.map(({ name }) => name).join(', ');
   }
 
   override [lockSpecsOf](): readonly LockSpec[] {

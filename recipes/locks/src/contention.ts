@@ -37,12 +37,12 @@ export class Contention {
     return this.#locks.get(lock);
   }
 
-  sheddings(claims: readonly LockSpec[]): readonly Shedding[] {
-    return claims.flatMap((claim) => this.find(claim)?.shedding ?? []);
+  sheddings(specs: readonly LockSpec[]): readonly Shedding[] {
+    return specs.flatMap((spec) => this.find(spec)?.shedding ?? []);
   }
 
-  activeShedding(claims: readonly LockSpec[]): Shedding | undefined {
-    return this.sheddings(claims).find(({ isActive }) => isActive);
+  activeShedding(specs: readonly LockSpec[]): Shedding | undefined {
+    return this.sheddings(specs).find(({ isActive }) => isActive);
   }
 
   track({ lock }: LockSpec): LockContention {

@@ -32,7 +32,7 @@ const awaitedField = 'awaitedUnder';
 
 export interface Wait {
   readonly client: Client;
-  readonly claims: readonly LockSpec[];
+  readonly specs: readonly LockSpec[];
   readonly entries: readonly QueueEntry[];
   readonly deadline: WaitDeadline;
 }
@@ -101,11 +101,11 @@ class DeadlockDetector {
 
   /** @param awaiting the tasks that cannot end before this wait does. */
   check(awaiting: readonly Run[], isLong: boolean): void {
-    const { claims, deadline } = this.#wait;
+    const { specs, deadline } = this.#wait;
     const mutexes = keysOf(awaiting).filter(isMutexKey);
     this.#enqueueCheck('circle', mutexes, () => this.#findCycle(mutexes));
     if (!isLong) return;
-    const own = claims.filter((claim) => awaiting.some((run) => run.isUnder(claim)));
+    const own = specs.filter((spec) => awaiting.some((run) => run.isUnder(spec)));
     const certain = own.find(({ needs }) => needs === undefined);
     if (certain !== undefined) {
       deadline.end(new ReentryError(certain.name));
@@ -130,11 +130,11 @@ class DeadlockDetector {
    * warning.
    */
   #warn(): void {
-    const { client, claims } = this.#wait;
+    const { client, specs } = this.#wait;
     const task = runsOfCaller().findLast(({ locks }) => locks.length > 0)?.locks[0]?.name;
     const held = task ?? HeldLocks.withoutTask(client, longWaitMs);
     if (held === undefined) return;
-    const wanted = claims.map(({ name }) => name).join(', ');
+    const wanted = specs.map(({ name }) => name).join(', ');
     const { warned } = this.#clientChecks;
     const others = warned.get(wanted) ?? 0;
     warned.set(wanted, others + 1);
@@ -180,11 +180,11 @@ class DeadlockDetector {
     own: readonly LockSpec[],
     held: readonly string[],
   ): Promise<Error | undefined> {
-    const { claims, entries } = this.#wait;
-    for (const claim of own) {
-      const entry = entries[claims.indexOf(claim)];
-      if (entry && (await claim.needs?.(entry, held, this.#nextCall())))
-        return new ReentryError(claim.name);
+    const { specs, entries } = this.#wait;
+    for (const spec of own) {
+      const entry = entries[specs.indexOf(spec)];
+      if (entry && (await spec.needs?.(entry, held, this.#nextCall())))
+        return new ReentryError(spec.name);
     }
     return undefined;
   }

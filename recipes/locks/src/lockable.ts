@@ -171,10 +171,10 @@ export abstract class Lockable<
     const { name } = this;
     const source = TaskLocks.sourceFor(this.session);
     const { signal, timeoutMs, onQueued } = options;
-    const claims = this[lockSpecsOf](options);
-    const kind = tracedKindOf(claims);
+    const specs = this[lockSpecsOf](options);
+    const kind = tracedKindOf(specs);
     const hold = (ownership: Ownership): Held => this.hold(ownership);
-    return { client: source.client, source, name, kind, claims, signal, timeoutMs, onQueued, hold };
+    return { client: source.client, source, name, kind, specs, signal, timeoutMs, onQueued, hold };
   }
 }
 

@@ -7,7 +7,7 @@ import { describeHolder, type KeyRead, nearestKeys, oldestKeys } from './queue-r
 
 /** The lock that a request is waiting for, and its entry in that lock's queue. */
 export interface Blocker {
-  readonly claim: LockSpec;
+  readonly spec: LockSpec;
   readonly entry: QueueEntry;
 }
 
@@ -17,20 +17,20 @@ const holderFreshMs = 1_000;
 
 /** Removes the entries in the background, and samples the queue in the same call. */
 export function abandonAndSample(entries: readonly QueueEntry[], blocker: Blocker): void {
-  const { claim, entry } = blocker;
+  const { spec, entry } = blocker;
   const { client, lost } = entry.session;
   const contention = Contention.of(client);
-  const { shedding, nextSampleAt } = contention.track(claim);
+  const { shedding, nextSampleAt } = contention.track(spec);
   const sentAt = client.clock.now();
   contention.charge();
   if (sentAt < nextSampleAt || lost.aborted) {
     abandon(entries);
     return;
   }
-  const idleShare = claim.idleShare?.();
-  sample(blocker, [nearestKeys(claim, entry), ...entries.flatMap(({ removal }) => removal)]).then(
+  const idleShare = spec.idleShare?.();
+  sample(blocker, [nearestKeys(spec, entry), ...entries.flatMap(({ removal }) => removal)]).then(
     ([nearest = []]) => {
-      const hadTurn = !nearest.some((kv) => claim.judge(kv) === 'blocks');
+      const hadTurn = !nearest.some((kv) => spec.judge(kv) === 'blocks');
       shedding.recordRemoval(idleShare ?? Number(hadTurn), client.clock.now() - sentAt);
     },
     () => abandon(entries),
@@ -42,7 +42,7 @@ export function lookUpHolder(blocker: Blocker, since: number, signal: AbortSigna
   const { client } = blocker.entry.session;
   const contention = Contention.of(client);
   if (!contention.mayLookUp) return;
-  const { holder, nextSampleAt } = contention.track(blocker.claim);
+  const { holder, nextSampleAt } = contention.track(blocker.spec);
   const freshAfter = Math.max(since, client.clock.now() - holderFreshMs);
   if (nextSampleAt === Infinity || (holder !== undefined && holder.at > freshAfter)) return;
   contention.charge();
@@ -52,18 +52,18 @@ export function lookUpHolder(blocker: Blocker, since: number, signal: AbortSigna
 
 /** Records the holder, and returns the results of the operations, which share its transaction. */
 async function sample(
-  { claim, entry }: Blocker,
+  { spec, entry }: Blocker,
   operations: readonly KeyRead[],
   signal?: AbortSignal,
 ): Promise<readonly (readonly KeyValue[])[]> {
   const { client } = entry.session;
-  const lock = Contention.of(client).track(claim);
+  const lock = Contention.of(client).track(spec);
   const at = client.clock.now();
   lock.nextSampleAt = Infinity;
   try {
-    const success = [oldestKeys(claim, entry), ...operations];
+    const success = [oldestKeys(spec, entry), ...operations];
     const [oldest = [], ...results] = (await client.txn({ success }, { signal })).results;
-    const text = describeHolder(claim, oldest, client.clock.wall());
+    const text = describeHolder(spec, oldest, client.clock.wall());
     if (text !== undefined) lock.holder = { text, at };
     return results;
   } finally {

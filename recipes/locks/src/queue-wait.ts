@@ -14,11 +14,11 @@ interface QueueWait extends Wait {
 
 /** Resolves when all entries have their turn. On an error, leaves the queues. */
 export async function waitInQueues(wait: QueueWait): Promise<void> {
-  const { claims, entries, deadline, wasFree, timed } = wait;
+  const { specs, entries, deadline, wasFree, timed } = wait;
   timed?.queued(deadline, entries);
   try {
     // There is probably still capacity, and counting the queue is cheaper than watching it.
-    if (wasFree && (await tryAdmitSingle(claims, entries, deadline.signal))) return;
+    if (wasFree && (await tryAdmitSingle(specs, entries, deadline.signal))) return;
     deadline.queued();
     await untilTurnOrDeadlock(waitForTurns(wait), wait);
   } catch (error) {
@@ -31,15 +31,15 @@ export async function waitInQueues(wait: QueueWait): Promise<void> {
 
 /** Admits the entry of a single-lock request, if it doesn't have to wait. */
 async function tryAdmitSingle(
-  [claim, ...more]: readonly LockSpec[],
+  [spec, ...more]: readonly LockSpec[],
   [entry]: readonly QueueEntry[],
   signal: AbortSignal,
 ): Promise<boolean> {
   if (more.length > 0 || entry === undefined) return false;
-  return (await claim?.tryAdmit?.(entry, signal)) === true;
+  return (await spec?.tryAdmit?.(entry, signal)) === true;
 }
 
-function waitForTurns({ claims, entries, deadline, onQueued, timed }: QueueWait): Promise<unknown> {
+function waitForTurns({ specs, entries, deadline, onQueued, timed }: QueueWait): Promise<unknown> {
   const { signal } = deadline;
   const positions = entries.map(() => 0);
   const report = (at: number, position: number): void => {
@@ -52,7 +52,7 @@ function waitForTurns({ claims, entries, deadline, onQueued, timed }: QueueWait)
     entries.map(async (entry, at) => {
       const options: TurnOptions = { signal, onQueued: onQueued && ((place) => report(at, place)) };
       const unblocked = (): void => timed?.unblocked(entry);
-      await (claims[at]?.admit?.(entry, options, unblocked) ??
+      await (specs[at]?.admit?.(entry, options, unblocked) ??
         entry.waitForTurn(options).then(unblocked));
       positions[at] = 0;
     }),

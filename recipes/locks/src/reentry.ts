@@ -44,10 +44,10 @@ export class Run {
   #frame: Frame | undefined;
 
   /** @param keys the keys of the held locks. */
-  constructor(client: Client, claims: readonly LockId[], keys: readonly string[] = []) {
+  constructor(client: Client, specs: readonly LockId[], keys: readonly string[] = []) {
     this.client = client;
     this.keys = keys;
-    this.locks = claims;
+    this.locks = specs;
   }
 
   async perform<Result>(task: () => Promise<Result> | Result): Promise<Result> {

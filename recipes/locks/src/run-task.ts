@@ -31,7 +31,7 @@ export type Task<Held, Result> = (lock: Held, stop: AbortSignal) => Promise<Resu
 /** Runs a task under a held lock, and releases the lock. For errors, see `Lockable.run`. */
 export async function runTask<Held extends Lock, Result>(
   lock: Held,
-  claims: readonly LockSpec[],
+  specs: readonly LockSpec[],
   task: Task<Held, Result>,
   { maxMs }: RunLimit,
 ): Promise<Result> {
@@ -43,13 +43,13 @@ export async function runTask<Held extends Lock, Result>(
   const beganInClose = client.closing.aborted;
   lock.beginTask(stop.signal);
   lock.onLoss = abort;
-  const run = new Run(client, claims, lock.keys);
-  const name = (): string => workUnder(claims.map((claim) => claim.name));
+  const run = new Run(client, specs, lock.keys);
+  const name = (): string => workUnder(specs.map((spec) => spec.name));
   const finish = keepOpen(client, () => run.awaitsCaller(), session, name);
   const kept = TaskLocks.keep(session, lock.keys);
   const describe = (): TaskDetails => ({
-    kind: tracedKindOf(claims),
-    name: claims.map((claim) => claim.name).join(', '),
+    kind: tracedKindOf(specs),
+    name: specs.map((spec) => spec.name).join(', '),
     lock,
     signal: stop.signal,
     maxMs,

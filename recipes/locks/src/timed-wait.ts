@@ -14,7 +14,7 @@ const lookupLeadMs = 250;
 
 interface TimedRequest {
   readonly client: Client;
-  readonly claims: readonly LockSpec[];
+  readonly specs: readonly LockSpec[];
   readonly signal: AbortSignal | undefined;
   readonly timeoutMs: number | undefined;
 }
@@ -39,9 +39,9 @@ export class TimedWait {
   /** The entries whose turn has come, in that order. */
   #unblocked: QueueEntry[] = [];
 
-  constructor({ client, claims, signal, timeoutMs = Infinity }: TimedRequest, beganAt: number) {
+  constructor({ client, specs, signal, timeoutMs = Infinity }: TimedRequest, beganAt: number) {
     this.#client = client;
-    this.#specs = claims;
+    this.#specs = specs;
     this.#signal = signal;
     this.#timeoutMs = timeoutMs;
     this.#beganAt = beganAt;
@@ -83,8 +83,8 @@ export class TimedWait {
   /** Describes a holder that was seen during this wait. */
   holder(): string | undefined {
     const blocker = this.#blocker();
-    return (blocker ? [blocker.claim] : this.#specs)
-      .map((claim) => this.#contention.find(claim)?.holder)
+    return (blocker ? [blocker.spec] : this.#specs)
+      .map((spec) => this.#contention.find(spec)?.holder)
       .find((holder) => holder !== undefined && holder.at > this.#beganAt)?.text;
   }
 
@@ -93,7 +93,7 @@ export class TimedWait {
     const blocker = this.#blocker();
     if (blocker === undefined) return;
     const waitedMs = this.#client.clock.now() - this.#beganAt;
-    if (this.#signal?.aborted) this.#contention.track(blocker.claim).shedding.recordAbort(waitedMs);
+    if (this.#signal?.aborted) this.#contention.track(blocker.spec).shedding.recordAbort(waitedMs);
     abandonAndSample(this.#entries, blocker);
   }
 
@@ -134,8 +134,8 @@ export class TimedWait {
   /** Returns the lock that the request is waiting for, or waited for last, if it has entries. */
   #blocker(): Blocker | undefined {
     const entry = this.#firstBlocked() ?? this.#unblocked.at(-1);
-    const claim = entry && this.#specs[this.#entries.indexOf(entry)];
-    return entry && claim && { claim, entry };
+    const spec = entry && this.#specs[this.#entries.indexOf(entry)];
+    return entry && spec && { spec, entry };
   }
 
   /** Calls `run` once the request has waited for this long, which may be never. */

@@ -12,8 +12,8 @@ export interface TaskDetails extends Pick<TracedTask, 'kind' | 'name' | 'run' | 
   readonly maxMs?: number | undefined;
 }
 
-export function tracedKindOf(claims: readonly LockSpec[]): TracedTask['kind'] {
-  return (claims.length === 1 ? claims[0]?.kind : undefined) ?? 'several';
+export function tracedKindOf(specs: readonly LockSpec[]): TracedTask['kind'] {
+  return (specs.length === 1 ? specs[0]?.kind : undefined) ?? 'several';
 }
 
 /** Reports a task on the tracing channel `lockstep.task`. Calls `describe` only if it has subscribers. */

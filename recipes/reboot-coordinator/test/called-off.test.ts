@@ -39,7 +39,7 @@ const reasons = {
   'the end of the order': ({ fleet }) => fleet.run(fleet.operator.resume({ host: 'a' })),
   'a blackout': ({ fleet }) => fleet.group('web', { blackouts: ['daily 00:00-24:00'] }),
   'the failure of a neighbour': async ({ fleet, b }) => {
-    b.turnRed('too much load');
+    b.failChecks('too much load');
     await fleet.until(({ hosts }) => hosts.some(({ unfit }) => unfit !== undefined));
   },
 };

@@ -190,7 +190,7 @@ test("a block ends when all its packages are released, but an operator's pause s
   const { site, fleet, blocked } = await failBatch(t);
   const [version] = await blocked();
   await fleet.run(fleet.operator.pause({ version }, 'under review'));
-  site.flaws.clear();
+  site.defects.clear();
   await fleet.pass(canaryForMs + 4 * minuteMs);
   const { versionBlocks } = await fleet.status();
   assert.deepEqual(await blocked(), []);
@@ -200,7 +200,7 @@ test("a block ends when all its packages are released, but an operator's pause s
 test('an installer that cannot tell what is installed releases nothing', async (t) => {
   const { site, fleet, failed, other } = await failBatch(t);
   failed.machine.installer.installedAmong = async () => undefined;
-  site.flaws.clear();
+  site.defects.clear();
   await fleet.pass(canaryForMs + 4 * minuteMs);
   assert.deepEqual(other.packages, []);
 });

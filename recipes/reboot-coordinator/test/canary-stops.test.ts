@@ -68,7 +68,7 @@ for (const canary of ['web', 'early']) {
       test("a canary that stays unhealthy blocks the update, once", async (t) => {
         const { fleet, a, b } = await start(t, canary);
         await passV2(fleet, a, b);
-        a.turnRed('slow');
+        a.failChecks('slow');
         await fleet.pass(verifyWithinMs - 10_000);
         assert.deepEqual(await stopsOf(fleet), []);
         await fleet.pass(minuteMs);
@@ -82,7 +82,7 @@ for (const canary of ['web', 'early']) {
       test("a canary that leaves while unhealthy blocks the update", async (t) => {
         const { fleet, a, b } = await start(t, canary);
         await passV2(fleet, a, b);
-        a.turnRed('slow');
+        a.failChecks('slow');
         await fleet.pass(50_000);
         a.stopAgent();
         await fleet.pass(3 * minuteMs);
@@ -180,13 +180,13 @@ test("a brief check failure restarts the canary period, and one after that perio
   const { fleet, a, b } = await start(t, 'early');
   await passV2(fleet, a, b);
   await fleet.pass(4 * minuteMs);
-  a.turnRed('a hiccup');
+  a.failChecks('a hiccup');
   await fleet.pass(minuteMs);
-  a.turnRed(undefined);
+  a.failChecks(undefined);
   await fleet.pass(4 * minuteMs);
   assert.deepEqual([b.running, await stopsOf(fleet)], ['v1', []]);
   await fleet.inState('b', 'done');
-  a.turnRed('a broken disk');
+  a.failChecks('a broken disk');
   await fleet.pass(2 * verifyWithinMs);
   await fleet.run(fleet.operator.decommission('a', 'replaced'));
   assert.deepEqual(await stopsOf(fleet), []);
@@ -195,7 +195,7 @@ test("a brief check failure restarts the canary period, and one after that perio
 for (const [how, takeOut] of [
   [
     'is paused',
-    (fleet, a) => fleet.run(fleet.operator.pause({ host: 'a' })).then(() => a.turnRed('repair')),
+    (fleet, a) => fleet.run(fleet.operator.pause({ host: 'a' })).then(() => a.failChecks('repair')),
   ],
   [
     'is left out by its balancer',
@@ -216,9 +216,9 @@ for (const [how, takeOut] of [
 test("after a block, the group takes a newer update automatically", async (t) => {
   const { fleet, a, b } = await start(t, 'web');
   await passV2(fleet, a, b);
-  a.turnRed('slow');
+  a.failChecks('slow');
   await fleet.pass(2 * verifyWithinMs);
-  a.turnRed(undefined);
+  a.failChecks(undefined);
   for (const machine of [a, b]) machine.habits.installed = 'v3';
   await fleet.until(({ hosts }) => hosts.every(({ version }) => version === 'v3'), 20 * minuteMs);
   assert.deepEqual(await stopsOf(fleet), ['v2']);
@@ -358,7 +358,7 @@ test('an undrain that fails blames the update only if a check fails too', async 
 
 for (const [how, goDown] of [
   ['dies', (machine) => machine.killAgent()],
-  ['turns red', (machine) => machine.turnRed('a broken disk')],
+  ['turns red', (machine) => machine.failChecks('a broken disk')],
 ]) {
   test(`a written-off host that ${how} after its canary period holds up no later update`, async (t) => {
     const { fleet, a, b } = await start(t, 'web', { writeOff: 1 });
@@ -517,11 +517,11 @@ for (const canary of ['web', undefined]) {
     const { fleet, a } = await start(t, 'web', { canary });
     const state = offer(a, ['curl=2', 'libc=2']);
     await fleet.inState('a', 'verifying');
-    a.turnRed('dead');
+    a.failChecks('dead');
     await fleet.inState('a', 'failed');
     state.pending = ['libc=2'];
     takeBack(a, { downgraded: ['libc=2'] });
-    a.turnRed(undefined);
+    a.failChecks(undefined);
     await fleet.pass(2 * canaryForMs);
     const stop = canary ? 'curl=2+1more' : 'libc=2';
     assert.deepEqual([await stopsOf(fleet), state.pending], [[stop], ['libc=2']]);

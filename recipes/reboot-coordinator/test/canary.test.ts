@@ -98,9 +98,9 @@ test("the time that a canary was unhealthy does not count, even after its rollba
   await fleet.group('web', { canaryForMs: 10 * minuteMs });
   for (const { habits } of [canary, first]) habits.installed = 'v2';
   await fleet.inState('early-1', 'done');
-  canary.turnRed('it leaks memory');
+  canary.failChecks('it leaks memory');
   await fleet.pass(12 * minuteMs);
-  Object.assign(canary.habits, { installed: 'v1', comesUp: () => canary.turnRed(undefined) });
+  Object.assign(canary.habits, { installed: 'v1', comesUp: () => canary.failChecks(undefined) });
   await fleet.run(fleet.operator.now('early-1'));
   await fleet.pass(15 * minuteMs);
   assert.equal(canary.running, 'v1');
@@ -114,7 +114,7 @@ test("hosts wait while a canary is down with their version, even if its failure 
   await fleet.inState('early-1', 'done');
   const other = fleet.machines.get('early-2');
   assert.ok(other);
-  Object.assign(other.habits, { installed: 'v2', comesUp: () => other.turnRed('no network') });
+  Object.assign(other.habits, { installed: 'v2', comesUp: () => other.failChecks('no network') });
   await fleet.inState('early-2', 'verifying');
   await fleet.run(fleet.operator.pause({ host: 'early-2' }, 'to look at it'));
   await fleet.inState('early-2', 'failed');
@@ -179,10 +179,10 @@ for (const [what, update] of Object.entries(updates)) {
     const { fleet, machines, rebooted } = await startOwnCanary(t);
     for (const machine of machines) {
       update(machine);
-      machine.habits.comesUp = () => machine.turnRed('no network');
+      machine.habits.comesUp = () => machine.failChecks('no network');
     }
     await fleet.pass(5 * minuteMs);
-    for (const machine of machines) machine.turnRed(undefined);
+    for (const machine of machines) machine.failChecks(undefined);
     await fleet.pass(15 * minuteMs);
     assert.deepEqual([rebooted(), (await fleet.status()).groups[0]?.isBreakerOpen], [1, true]);
   });
@@ -190,7 +190,7 @@ for (const [what, update] of Object.entries(updates)) {
 
 const rollbacks: Record<string, (fleet: TestFleet, machine: Machine) => Promise<void>> = {
   'by an order, because it was red': async (fleet, machine) => {
-    machine.turnRed('it leaks memory');
+    machine.failChecks('it leaks memory');
     await fleet.pass(minuteMs);
     await fleet.run(fleet.operator.now(machine.id));
   },
@@ -211,7 +211,7 @@ for (const [how, reboot] of Object.entries(rollbacks)) {
     assert.ok(first);
     first.habits.comesUp = () => {
       first.habits.installed = 'v1';
-      first.turnRed(undefined);
+      first.failChecks(undefined);
     };
     await reboot(fleet, first);
     await fleet.pass(8 * minuteMs);

@@ -108,8 +108,8 @@ test("a host also waits longer if its checks fail after each failed drain", asyn
   const drainedAt: number[] = [];
   host.habits.drains = () => {
     drainedAt.push(fleet.cluster.now);
-    host.turnRed('the service starts');
-    fleet.cluster.clock.after(20_000, () => host.turnRed(undefined));
+    host.failChecks('the service starts');
+    fleet.cluster.clock.after(20_000, () => host.failChecks(undefined));
     return { isDone: false, why: 'a pod is protected' };
   };
   host.need({ needed: 'yes', reason: 'kernel' });
@@ -483,7 +483,7 @@ test("a host that returns from a crash uses up a slot until its checks have pass
   assert.ok(first && second);
   await ready(fleet, 2);
   first.habits.downMs = 60_000;
-  first.habits.comesUp = () => first.turnRed('the database replays its log');
+  first.habits.comesUp = () => first.failChecks('the database replays its log');
   first.crash();
   await fleet.until(({ hosts }) => hosts.some(({ id, isAlive }) => id === 'web-1' && !isAlive));
   second.habits.installed = 'v2';
@@ -491,7 +491,7 @@ test("a host that returns from a crash uses up a slot until its checks have pass
   await fleet.until(({ hosts }) => hosts.every(({ isAlive }) => isAlive));
   await fleet.pass(300_000);
   assert.equal(second.boots, 1, 'the service of the other host does not run yet');
-  first.turnRed(undefined);
+  first.failChecks(undefined);
   await fleet.pass(50_000);
   assert.equal(second.boots, 1, 'the soak time has not passed');
   await fleet.inState('web-2', 'done');
@@ -584,7 +584,7 @@ test("status says why a host is stuck after its reboot, and that its agent is go
   const [machine] = fleet.addGroup('web', 1);
   assert.ok(machine);
   await ready(fleet, 1);
-  machine.habits.comesUp = () => machine.turnRed('the port is closed');
+  machine.habits.comesUp = () => machine.failChecks('the port is closed');
   machine.habits.installed = 'v2';
   await fleet.inState('web-1', 'verifying');
   await fleet.pass(10_000);
@@ -595,7 +595,7 @@ test("status says why a host is stuck after its reboot, and that its agent is go
     delayText(await fleet.host('web-1')),
     'its agent is not responding; start the agent',
   );
-  machine.turnRed(undefined);
+  machine.failChecks(undefined);
   machine.startAgent();
   const { unfit } = await fleet.inState('web-1', 'done');
   assert.equal(unfit, undefined);

@@ -214,13 +214,13 @@ test('status names what a drain waits for, and the time that is left', async (t)
 test("status names the failing check of an overdue host that has come back, and a later reason", async (t) => {
   const { fleet, a } = await twoHosts(t, { overdueAfterMs: minuteMs });
   Object.assign(a.habits, { installed: 'v2', downMs: 2 * minuteMs });
-  a.habits.goesDown = () => a.turnRed('port 80 is closed');
+  a.habits.goesDown = () => a.failChecks('port 80 is closed');
   await fleet.pass(4 * minuteMs);
   assert.match(
     await statusText(fleet, a.id),
     /overdue[\s\S]*a check is failing: port 80 is closed/,
   );
-  a.turnRed('status 500');
+  a.failChecks('status 500');
   await fleet.pass(15_000);
   assert.match(await statusText(fleet, a.id), /a check is failing: status 500/);
 });

@@ -112,7 +112,7 @@ test('each standstill of a group is reported once, also while its window is clos
   await fleet.pass(120_000);
   assert.deepEqual(await told(fleet, 'stands still'), []);
   for (const times of [1, 2]) {
-    machines[1].turnRed('it answers 500');
+    machines[1].failChecks('it answers 500');
     await fleet.pass(180_000);
     assert.equal((await told(fleet, 'stands still')).length, times);
     assert.match(await metricsOf(fleet), /stands_still{group="web"} 1/);
@@ -120,7 +120,7 @@ test('each standstill of a group is reported once, also while its window is clos
       patchReport(await fleet.status()).standstills[0]?.why ?? '',
       /^web-2 is failing its checks, so web-1 .*(is|are) waiting$/,
     );
-    machines[1].turnRed(undefined);
+    machines[1].failChecks(undefined);
     await fleet.pass(60_000);
     assert.match(await metricsOf(fleet), /stands_still{group="web"} 0/);
   }
@@ -299,7 +299,7 @@ test('a host that notices an update asks for its reboot before the next poll', a
 test("an unhealthy waiting host does not hide a later cause of a stall", async (t) => {
   const { fleet, machines } = await startWeb(t);
   await fleet.group('web', { limit: { count: 2 }, conditions: ['key:idle'] });
-  machines[0].turnRed('refused');
+  machines[0].failChecks('refused');
   await fleet.pass(30_000);
   machines[0].habits.installed = 'v2';
   await fleet.pass(120_000);

@@ -10,7 +10,7 @@ const red = { isGreen: false, why: 'a database is missing' } as const;
 const troubles: Record<string, [RegExp, (fleet: TestFleet, other: Machine) => unknown]> = {
   'the service of a neighbour dies': [
     /db-2 is failing its checks$/,
-    (_, other) => other.turnRed('refused'),
+    (_, other) => other.failChecks('refused'),
   ],
   'a neighbour loses power': [/db-2 has not yet rerun its checks/, (_, other) => other.remove()],
   'a condition fails': [
@@ -50,7 +50,7 @@ test("a host undrains and waits if its canary becomes unhealthy during the drain
   canary.habits.installed = 'v2';
   machines[0].habits.installed = 'v2';
   await fleet.inState('db-1', 'draining');
-  canary.turnRed('it answers 500');
+  canary.failChecks('it answers 500');
   await fleet.pass(60_000);
   assert.match(
     (await reasonsOf(fleet, 'given back')).join(),
@@ -248,10 +248,10 @@ test("a request for an unhealthy host does not bypass the limit after that host 
   const { fleet, machines } = await startDatabases(t);
   const [first, second] = machines;
   await fleet.run(fleet.operator.pause('fleet', 'not yet'));
-  first.turnRed('refused');
+  first.failChecks('refused');
   await fleet.pass(30_000);
   await fleet.run(fleet.operator.now('db-1', 'it serves nothing'));
-  first.turnRed(undefined);
+  first.failChecks(undefined);
   await fleet.pass(60_000);
   await fleet.run(fleet.operator.resume('fleet'));
   await nearEndOfDrain(fleet, first);

@@ -24,7 +24,7 @@ async function startTwoGroups(t: TestContext) {
 }
 
 async function failWithV2(fleet: TestFleet, machine: Machine): Promise<void> {
-  Object.assign(machine.habits, { installed: 'v2', comesUp: () => machine.turnRed('no network') });
+  Object.assign(machine.habits, { installed: 'v2', comesUp: () => machine.failChecks('no network') });
   await fleet.inState(machine.id, 'failed');
   await fleet.pass(5_000);
 }
@@ -138,7 +138,7 @@ test("an unavailable balancer is waited for, and causes no halt or block", async
 
 test("the failure of a host that was unhealthy before its reboot causes no halt or block", async (t) => {
   const { fleet, web } = await startTwoGroups(t);
-  web.turnRed('it is under maintenance');
+  web.failChecks('it is under maintenance');
   await fleet.pass(30_000);
   web.habits.installed = 'v2';
   await fleet.inState('web-1', 'waiting');
@@ -153,9 +153,9 @@ test("a soak period longer than the other deadlines fails no host, even if a che
   web.habits.installed = 'v2';
   await fleet.inState('web-1', 'verifying');
   await fleet.pass(2 * minuteMs);
-  web.turnRed('a hiccup');
+  web.failChecks('a hiccup');
   await fleet.pass(5_000);
-  web.turnRed(undefined);
+  web.failChecks(undefined);
   assert.equal((await fleet.inState('web-1', 'done')).failure, undefined);
 });
 

@@ -67,7 +67,7 @@ test("blocked packages are held back in other groups, even where an installer ca
   const [db] = await site.addGroup('db', 1);
   Object.assign(db.machine, { holdBack: undefined });
   await fleet.run(fleet.operator.setFleet({ breakAfter: 1 }));
-  site.flaws.set('nginx=2', 'breaks the service');
+  site.defects.set('nginx=2', 'breaks the service');
   first.offered.set('nginx', '2');
   await site.settle();
   db?.offered.set('curl', '3').set('nginx', '2');
@@ -163,7 +163,7 @@ for (const how of ['is rolled back', 'crashes']) {
 for (const order of ['release', 'pause'] as const) {
   test(`a kernel that hangs is blocked, even after a ${order} of its host`, async (t) => {
     const { site, fleet, first } = await startSite(t);
-    site.flaws.set('v2', 'hangs');
+    site.defects.set('v2', 'hangs');
     first.offered.set('linux', 'v2');
     await fleet.until(() => !first.machine.isUp);
     if (order === 'release') await fleet.run(fleet.operator.release('web-1', 'it hangs'));

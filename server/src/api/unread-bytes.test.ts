@@ -6,13 +6,13 @@ const turn = () => new Promise((resolve) => setImmediate(resolve));
 
 test('one large response is built per turn, and none for a client that is gone', async () => {
   const unread = new UnreadBytes(Number.POSITIVE_INFINITY);
-  assert.equal(unread.room(1_000), undefined);
-  assert.equal(unread.room(1_000_000), undefined);
-  assert.equal(unread.room(1_000), undefined, 'small responses do not wait');
+  assert.equal(unread.capacity(1_000), undefined);
+  assert.equal(unread.capacity(1_000_000), undefined);
+  assert.equal(unread.capacity(1_000), undefined, 'small responses do not wait');
   const built: string[] = [];
   for (const name of ['a', 'gone', 'b', 'c']) {
-    const room = unread.room(1_000_000, () => name === 'gone');
-    room?.then(() => built.push(name)).catch(assert.fail);
+    const capacity = unread.capacity(1_000_000, () => name === 'gone');
+    capacity?.then(() => built.push(name)).catch(assert.fail);
   }
   while (built.length < 3) {
     const before = built.length;
@@ -28,11 +28,11 @@ test('callers wait while the unread bytes are used up, and until the next turn a
   const retried: string[] = [];
   const retry = () => void retried.push('retried');
   const read = share.add(2_000_000);
-  assert.equal(unread.hasRoom(retry), false);
+  assert.equal(unread.canSend(retry), false);
   while (retried.length === 0) await turn();
-  assert.equal(unread.hasRoom(retry), true);
+  assert.equal(unread.canSend(retry), true);
   share.add(1_000_000);
-  assert.equal(unread.hasRoom(retry), false);
+  assert.equal(unread.canSend(retry), false);
   for (let turns = 0; turns < 100; turns++) await turn();
   assert.equal(retried.length, 1);
   read();

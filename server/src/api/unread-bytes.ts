@@ -39,7 +39,7 @@ export class UnreadBytes extends ByteBudget {
   }
 
   /** Returns whether more may be sent now. Otherwise calls `retry` later, once. */
-  hasRoom(retry: () => void): boolean {
+  canSend(retry: () => void): boolean {
     if (!this.#isFull) return true;
     this.#waiting.add(retry);
     this.#schedule();
@@ -51,7 +51,7 @@ export class UnreadBytes extends ByteBudget {
    * a response of about `bytes` can be built immediately.
    * @param isGone if it returns true once there is capacity, the promise stays pending.
    */
-  room(bytes: number, isGone = () => false): Promise<void> | undefined {
+  capacity(bytes: number, isGone = () => false): Promise<void> | undefined {
     if (bytes < largeBytes) return undefined;
     if (!this.#isFull) {
       this.#claimIteration();
@@ -59,11 +59,11 @@ export class UnreadBytes extends ByteBudget {
     }
     return new Promise((resolve) => {
       const retry = (): void => {
-        if (isGone() || !this.hasRoom(retry)) return;
+        if (isGone() || !this.canSend(retry)) return;
         this.#claimIteration();
         resolve();
       };
-      this.hasRoom(retry);
+      this.canSend(retry);
     });
   }
 

@@ -155,7 +155,7 @@ export interface AuthView {
   /** Sorted. */
   roleNames(): readonly string[];
   /** An unknown user has no permissions. */
-  rights(name: string): AuthPermissions;
+  permissionsOf(name: string): AuthPermissions;
 }
 
 /**

@@ -49,7 +49,7 @@ export class PositionFinder {
     return this.#exists;
   }
 
-  get standing(): QueuePosition {
+  get queuePosition(): QueuePosition {
     const nearest = this.#exists ? this.#nearest : undefined;
     const ahead = nearest && this.#place.relationTo(nearest) === 'blocks' ? nearest.key : undefined;
     return { exists: this.#exists, ahead, isOnly: this.#older === 1 };

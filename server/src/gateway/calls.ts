@@ -32,7 +32,7 @@ export interface UpstreamCalls {
    */
   openWatch(user: UpstreamUser | undefined): Promise<EtcdStream<typeof Watch.method.watch>>;
   /** @throws TableError `too_many_requests` if the member allows no further watch call. */
-  checkRoom?(): void;
+  checkCapacity?(): void;
 }
 
 /** The upstream cluster, and what is known about it. */

@@ -187,9 +187,9 @@ export class UpstreamCluster implements Upstream {
     }
   }
 
-  checkRoom(): void {
+  checkCapacity(): void {
     try {
-      this.#watches.checkRoom();
+      this.#watches.checkCapacity();
     } catch (error) {
       throw tableErrorOf(error);
     }

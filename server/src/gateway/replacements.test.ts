@@ -37,32 +37,32 @@ async function gateway(keys: Keys, past = noReplacements) {
 test('all gateways show clients the same new id after a restore, also one that did not notice it', async () => {
   const keys = new Keys();
   const [first, second] = [await gateway(keys), await gateway(keys)];
-  const before = first.replacements.shownIds('7');
+  const before = first.replacements.advertisedIds('7');
   assert.equal(before.clusterId, '7');
-  first.replacements.noticed();
+  first.replacements.recordRestore();
   const anew = await gateway(keys, first.next);
   await anew.replacements.share(keys.calls, root);
-  const shown = anew.replacements.shownIds('7');
+  const shown = anew.replacements.advertisedIds('7');
   assert.notEqual(shown.clusterId, '7');
   assert.ok(shown.formerClusterIds.includes('7'), 'clients read their keys again');
   await second.replacements.share(keys.calls, root);
   const later = await gateway(keys, second.next);
   const newest = await gateway(keys);
-  assert.deepEqual(later.replacements.shownIds('7'), shown);
-  assert.deepEqual(newest.replacements.shownIds('7'), shown);
+  assert.deepEqual(later.replacements.advertisedIds('7'), shown);
+  assert.deepEqual(newest.replacements.advertisedIds('7'), shown);
 });
 
 test('a restore of a backup from before an earlier restore gets another id than that one', async () => {
   const keys = new Keys();
   const first = await gateway(keys);
-  first.replacements.noticed();
+  first.replacements.recordRestore();
   const second = await gateway(keys, first.next);
   await second.replacements.share(keys.calls, root);
   keys.values.clear();
-  second.replacements.noticed();
+  second.replacements.recordRestore();
   const third = await gateway(keys, second.next);
   const ids = [first, second, third].map(
-    ({ replacements }) => replacements.shownIds('7').clusterId,
+    ({ replacements }) => replacements.advertisedIds('7').clusterId,
   );
   assert.equal(new Set(ids).size, 3);
 });
@@ -70,14 +70,14 @@ test('a restore of a backup from before an earlier restore gets another id than 
 test('clients with a later id can use a gateway that may not read the count yet', async () => {
   const keys = new Keys();
   const first = await gateway(keys);
-  first.replacements.noticed();
+  first.replacements.recordRestore();
   const second = await gateway(keys, first.next);
   await second.replacements.share(keys.calls, root);
   keys.needsUser = true;
   const late = await gateway(keys);
-  const { clusterId } = second.replacements.shownIds('7');
-  assert.ok(late.replacements.shownIds('7').mayBeReplaced);
-  assert.ok(late.replacements.shownIds('7').formerClusterIds.includes(clusterId));
+  const { clusterId } = second.replacements.advertisedIds('7');
+  assert.ok(late.replacements.advertisedIds('7').mayBeReplaced);
+  assert.ok(late.replacements.advertisedIds('7').formerClusterIds.includes(clusterId));
   await late.replacements.share(keys.calls, root);
   assert.equal(late.next?.replacements, 1);
 });

@@ -51,12 +51,12 @@ export class ClusterReplacements {
   }
 
   /** Call when the cluster has a different history but the same id. */
-  noticed(): void {
+  recordRestore(): void {
     this.#end({ ...this.#past, replacements: this.#count + 1 });
   }
 
   /** Call when a different cluster has replaced this one. */
-  byOther(clusterId: ClusterId): void {
+  recordNewCluster(clusterId: ClusterId): void {
     const before = advertisedId(clusterId, this.#count);
     this.#end({ replacements: 0, clusterIds: [before, ...this.#past.clusterIds] });
   }
@@ -92,7 +92,7 @@ export class ClusterReplacements {
     await calls.call(KV.method.put, { key: countKey, value }, user);
   }
 
-  shownIds(clusterId: ClusterId): AdvertisedIds {
+  advertisedIds(clusterId: ClusterId): AdvertisedIds {
     const mayBeReplaced = !this.#isCertain;
     const latest = mayBeReplaced ? this.#count + formerIdsMax : this.#count;
     const formerClusterIds: ClusterId[] = [];

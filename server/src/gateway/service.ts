@@ -36,8 +36,8 @@ import type { UpstreamWatchStream } from './watch/gateway-stream.ts';
 
 /** One user's view of the upstream cluster. Promises reject only with a TableError. */
 export interface UserStore extends Pick<Store, 'run' | 'snapshot' | 'confirmLeadership'> {
-  /** Undefined if the cluster consists of Lockstep members, which check all rights. */
-  readonly rights?: EtcdPermissions | undefined;
+  /** Undefined if the cluster consists of Lockstep members, which check all permissions. */
+  readonly permissions?: EtcdPermissions | undefined;
   /** Returns the cluster's limits, capped at the gateway's own. */
   limitsWithin(own: RequestLimits): Promise<RequestLimits>;
   /** See {@link Forward}. */
@@ -81,15 +81,15 @@ export class GatewayService extends Service {
 
   override async storeLimits({ upstreamUser }: Caller): Promise<RequestLimits> {
     const store = this.#store.forUser(upstreamUser);
-    await store.rights?.requireUser();
+    await store.permissions?.requireUser();
     return store.limitsWithin({ ...this.limits, bytesMax: this.frameBytesMax / 2 });
   }
 
-  lastingCaller(caller: Caller): Caller {
+  longLivedCaller(caller: Caller): Caller {
     return withoutExpiry(caller);
   }
 
-  standing(place: Place, caller: Caller): Promise<Stamped<QueuePosition>> {
+  queuePosition(place: Place, caller: Caller): Promise<Stamped<QueuePosition>> {
     return readQueuePosition(this.storeFor('kv.txn', caller), place);
   }
 
@@ -104,7 +104,7 @@ export class GatewayService extends Service {
           stream.create(watchId, request, upstreamUser),
       };
     };
-    return new Watches({ store, open, rights: undefined, ends: this.watchEnds }, sink);
+    return new Watches({ store, open, permissions: undefined, ends: this.watchEnds }, sink);
   }
 }
 
@@ -129,7 +129,7 @@ class CheckedStore implements CallerStore {
     const send = () => this.#store.run(name, request, options);
     for (let triesLeft = attemptsMax; ; triesLeft--) {
       try {
-        return await (this.#store.rights?.run(name, request, options, send) ?? send());
+        return await (this.#store.permissions?.run(name, request, options, send) ?? send());
       } catch (error) {
         const isOld = error instanceof TableError && error.code === 'auth_revision_old';
         if (!isOld || triesLeft <= 1) throw error;

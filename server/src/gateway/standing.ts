@@ -31,5 +31,5 @@ export async function readQueuePosition(store: CallerStore, place: Place): Promi
     if (!isDecided && reply.more && queue)
       await scanAll(store, queue, stamp.revision, (kv) => finder.take(kv));
   }
-  return { ...finder.standing, stamp };
+  return { ...finder.queuePosition, stamp };
 }

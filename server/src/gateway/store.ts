@@ -41,7 +41,7 @@ import { pause } from './pause.ts';
 import { PageSize, EtcdStore, type SentCounts } from './plain-store.ts';
 import type { AdvertisedIds } from './replacements.ts';
 import { EtcdPermissions, type SharedPermissions } from './rights/etcd-rights.ts';
-import { PermissionsProbes } from './rights/rights-probes.ts';
+import { PermissionProbes } from './rights/rights-probes.ts';
 import type { GatewayStore, UserStore } from './service.ts';
 import type { UpstreamWatchStream } from './watch/gateway-stream.ts';
 import type { UpstreamWatches } from './watch/upstream-watches.ts';
@@ -58,7 +58,7 @@ export interface Gateway {
     | Pick<RestoreDetector, 'confirm' | 'confirmWrite' | 'isConfirmed' | 'received'>
     | undefined;
   /** Returns the ids that clients see; undefined if the members are Lockstep members, which have their own. */
-  readonly shownIds?: (() => AdvertisedIds) | undefined;
+  readonly advertisedIds?: (() => AdvertisedIds) | undefined;
   /** Set if the members are Lockstep members. */
   readonly lockstep?: LockstepMembers | undefined;
   /** Undefined if serializable reads are not cached. */
@@ -86,7 +86,7 @@ export class UpstreamStore implements GatewayStore, UserStore {
   /** Exactly-once writes never reach this store if the upstream cluster is Lockstep. */
   readonly #etcd: EtcdStore | ExactlyOnceStore;
   readonly #plain: EtcdStore;
-  readonly rights: EtcdPermissions | undefined;
+  readonly permissions: EtcdPermissions | undefined;
 
   private constructor(shared: SharedState, user: UpstreamUser | undefined) {
     const { cluster } = shared;
@@ -95,7 +95,7 @@ export class UpstreamStore implements GatewayStore, UserStore {
     const plain = new EtcdStore(cluster, user, shared);
     this.#plain = plain;
     if (shared.lockstep === undefined)
-      this.rights = new EtcdPermissions(shared, new PermissionsProbes(plain), user);
+      this.permissions = new EtcdPermissions(shared, new PermissionProbes(plain), user);
     this.#etcd =
       shared.lockstep === undefined
         ? new ExactlyOnceStore(
@@ -235,7 +235,7 @@ export class UpstreamStore implements GatewayStore, UserStore {
         'etcd uses its own snapshot format. Run "etcdctl snapshot save" against the gateway or an etcd member; you can restore that file with "lockstep snapshot restore FILE"';
       throw new TableError('unsupported', sentence);
     }
-    await this.rights?.requireUser();
+    await this.permissions?.requireUser();
     return cluster.openSnapshot(this.#user);
   }
 
@@ -301,7 +301,7 @@ export class UpstreamStore implements GatewayStore, UserStore {
 
   status(): StoreStatus {
     const { cluster, watches, name, id, alarms, lockstep } = this.#shared;
-    const ids = this.#shared.shownIds?.();
+    const ids = this.#shared.advertisedIds?.();
     const history =
       ids === undefined
         ? lockstep?.history

@@ -36,7 +36,7 @@ export class SystemCredentials implements Credentials {
     return this.#passwords.matches(password, hash);
   }
 
-  drawSecret(): string {
+  generateSecret(): string {
     return randomBytes(32).toString('base64url');
   }
 

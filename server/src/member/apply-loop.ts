@@ -43,7 +43,7 @@ export class ApplyLoop {
   }
 
   /** False while a command is partially applied: the state then belongs to no log index. */
-  get isWhole(): boolean {
+  get isConsistent(): boolean {
     return this.#command === undefined;
   }
 
@@ -65,8 +65,8 @@ export class ApplyLoop {
   }
 
   /** Calls back as soon as no command is partially applied, which may be immediately. */
-  whenWhole(done: (error: ErrorCode | undefined) => void): void {
-    if (this.isWhole) done(undefined);
+  whenConsistent(done: (error: ErrorCode | undefined) => void): void {
+    if (this.isConsistent) done(undefined);
     else this.#onConsistent.push(done);
   }
 

@@ -41,7 +41,7 @@ export class ClusterTime {
     this.#host = host;
   }
 
-  told(memberId: string, wallMs: number): void {
+  recordPeerTime(memberId: string, wallMs: number): void {
     this.#offsetsMs.set(memberId, wallMs - this.#clock.monotonicMs());
     this.tick();
   }
@@ -85,12 +85,12 @@ export class ClusterTime {
     const problems = [...this.#clockSkews()].map(([id, aheadMs]) =>
       clockSkewMessage(nameOf(id), aheadMs),
     );
-    const wrongDates = this.wrongDates();
-    return wrongDates === undefined ? problems : [...problems, wrongDates];
+    const timestampProblem = this.timestampProblem();
+    return timestampProblem === undefined ? problems : [...problems, timestampProblem];
   }
 
   /** Returns a warning if new writes would get a timestamp in the future. */
-  wrongDates(): string | undefined {
+  timestampProblem(): string | undefined {
     const aheadMs = 1000 * this.#host.storedSeconds() - this.nowMs();
     if (aheadMs <= 6 * toleranceMs) return undefined;
     return (

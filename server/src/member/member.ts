@@ -81,7 +81,7 @@ export class Member {
   readonly health: Health;
   readonly #stepDown: StepDown = new StepDown(this);
   readonly membership: MembershipKeeper;
-  readonly strangers: ForeignPeers;
+  readonly foreignPeers: ForeignPeers;
   readonly losses = new DiskLosses();
   readonly blockingWrites = new BlockingWrites();
   readonly #reports: EventReports;
@@ -163,7 +163,7 @@ export class Member {
     this.reads = new Reads(options.incarnation, options.raft.electionTicks);
     this.links = new Links(ports.network, this.#linksEvents());
     this.quota = new Quota(this);
-    this.strangers = new ForeignPeers(ports, this);
+    this.foreignPeers = new ForeignPeers(ports, this);
     this.#notices = new CommitNotices(this.links, this.#clock);
     const { voters } = this.raft.membership;
     const knowsItself = () => this.#machine.members.get(options.memberId) !== undefined;
@@ -305,7 +305,7 @@ export class Member {
   problems(): string[] {
     const nameOf = (id: string): string => this.#machine.members.get(id)?.name || id;
     const problems = [
-      ...this.strangers.problems(),
+      ...this.foreignPeers.problems(),
       ...this.health.problems(nameOf),
       ...this.links.problems(),
       ...this.background.problems(nameOf),
@@ -364,7 +364,7 @@ export class Member {
     this.#settle();
     const streaming = !this.disk.isRemoving && this.snapshots.step();
     const sweeping = this.background.step();
-    const more = streaming || sweeping || this.reads.hasUnasked || this.hub.hasWork;
+    const more = streaming || sweeping || this.reads.canStartRound || this.hub.hasWork;
     if (!caughtUp || more) this.wakeUp();
   }
 
@@ -437,7 +437,7 @@ export class Member {
     if (ready.install !== undefined) this.#install(ready.install.index, ready.install.term);
     if (ready.write !== undefined) this.#write(ready.write);
     this.applying.add(ready.committed);
-    if (this.applying.isWhole) this.#apply();
+    if (this.applying.isConsistent) this.#apply();
     for (const { context, index } of ready.reads) {
       this.applying.confirmed(index);
       this.reads.confirmed(context, index);
@@ -481,7 +481,7 @@ export class Member {
     this.applying.clear();
     this.#appliedIndex = index;
     this.#appliedTerm = term;
-    this.proposals.jumped(term);
+    this.proposals.snapshotInstalled(term);
     this.hub.replaceSource(this.#machine.store);
     this.background.replaceMachine(this.#machine);
     this.links.sync();
@@ -499,7 +499,7 @@ export class Member {
     this.links.flush();
     const retain = retainFrom(this.raft, this.#appliedIndex, this.options.retention);
     if (retain !== undefined) this.raft.compact(retain - 1);
-    if (!this.applying.isWhole) return;
+    if (!this.applying.isConsistent) return;
     if (!this.snapshots.isBusy)
       this.erasure.step(this.#machine.marks.erasedIndex, this.#appliedIndex);
     this.disk.step();
@@ -514,7 +514,7 @@ export class Member {
   #sendSnapshot(id: string): void {
     const { raft } = this;
     const peer = this.links.peer(id);
-    if (peer === undefined || !peer.isUp || !this.applying.isWhole) {
+    if (peer === undefined || !peer.isUp || !this.applying.isConsistent) {
       return raft.snapshotFinished(id, false);
     }
     const meta = this.position();
@@ -556,10 +556,10 @@ export class Member {
       diskBytes: () => this.disk.snapshotBytesMax,
       monotonicMs: () => this.#clock.monotonicMs(),
       wallMs: () => this.#clock.wallMs(),
-      timeTold: (peer, wallMs) => this.time.told(peer.id, wallMs),
+      timeReported: (peer, wallMs) => this.time.recordPeerTime(peer.id, wallMs),
       introduce: () => this.#introduce(),
       presence: () => this.presence(),
-      metStranger: (address) => this.strangers.met(address),
+      foreignPeerSeen: (address) => this.foreignPeers.probe(address),
       members: () => this.machine.members,
       appliedIndex: () => this.appliedIndex,
       isInRaftConfiguration: (memberId) => isMember(this.raft.membership, memberId),
@@ -604,7 +604,7 @@ export class Member {
         this.#reports.peerUp(peer.id, peer.address);
         this.quota.update();
         this.raft.connected(peer.id);
-        if (peer.id === this.raft.leader) this.proposals.relinked(this.raft.term);
+        if (peer.id === this.raft.leader) this.proposals.reconnected(this.raft.term);
         if (this.raft.role === 'leader') this.#registration.bind(other);
         this.wakeUp();
       },
@@ -711,7 +711,7 @@ export class Member {
     this.#transfer.end('server_stopped');
     this.membership.close();
     this.background.close();
-    this.strangers.close();
+    this.foreignPeers.close();
     this.links.close();
     this.snapshots.close(() => {
       this.wal.close(() => {

@@ -297,7 +297,7 @@ export class Proposals {
    * Called after a snapshot replaced the state up to an entry of `term`. The snapshot may contain commands of
    * these callers, so their outcome is unknown.
    */
-  jumped(term: number): void {
+  snapshotInstalled(term: number): void {
     this.#appliedTerm = term;
     for (const waiting of this.#waiting.list()) {
       if (waiting.term !== undefined) this.#settle(waiting, { ok: false, code: 'leader_changed' });
@@ -308,7 +308,7 @@ export class Proposals {
    * Called after reconnecting to the leader of `term`, since commands may have been lost. Clients
    * with idempotent requests can then retry without waiting for the timeout.
    */
-  relinked(term: number): void {
+  reconnected(term: number): void {
     for (const waiting of this.#waiting.list()) {
       if (waiting.isNumbered && waiting.term === term)
         this.#settle(waiting, { ok: false, code: 'timeout' });

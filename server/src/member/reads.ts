@@ -47,7 +47,7 @@ export class Reads {
   }
 
   /** True if the next loop iteration can start a round. */
-  get hasUnasked(): boolean {
+  get canStartRound(): boolean {
     const isNeeded = this.#waiting.length > 0 || this.needsIndex;
     return this.#round === undefined && isNeeded && this.#hasLeader;
   }

@@ -95,7 +95,7 @@ function* positionSteps(txn: StoreTxn, place: Place): Steps<QueuePosition> {
   for (const queue of place.queues) yield* txn.visit(queue, take);
   // A read lock's entry is not in the queue that it waits on.
   if (!finder.exists) yield* txn.visit({ key: place.key, rangeEnd: emptyBytes }, take);
-  return finder.standing;
+  return finder.queuePosition;
 }
 
 type HistoryReader = Reader & { readonly machine: HistorySource };

@@ -111,11 +111,11 @@ export class MemberStore implements Store {
       if (request.time > 0 && this.#member.machine.clusterVersion < writeOriginSince) {
         throw new TableError('cluster_too_old');
       }
-      const wrongDates = request.time > 0 ? this.#member.time.wrongDates() : undefined;
-      if (wrongDates !== undefined)
+      const timestampProblem = request.time > 0 ? this.#member.time.timestampProblem() : undefined;
+      if (timestampProblem !== undefined)
         throw new TableError(
           'invalid_params',
-          `cannot look up a revision by time because ${wrongDates}`,
+          `cannot look up a revision by time because ${timestampProblem}`,
         );
       return { stamp, ...(await readPast(this.#member, request)) };
     },
@@ -277,7 +277,7 @@ export class MemberStore implements Store {
     return { stamp: { revision, term }, ...outcome.reply };
   }
 
-  async standing(place: Place): Promise<Stamped<QueuePosition>> {
+  async queuePosition(place: Place): Promise<Stamped<QueuePosition>> {
     if (this.#member.isCorrupt) throw new TableError('corrupt');
     const stamp = this.stamp();
     const found = readQueuePosition(this.#member, place);
@@ -287,7 +287,7 @@ export class MemberStore implements Store {
 
   mayUseLease(user: string, id: LeaseId): boolean {
     const { leases } = this.#member.machine;
-    const permissions = this.auth().rights(user);
+    const permissions = this.auth().permissionsOf(user);
     return permissions.mayWriteAll((start) => leases.keyFrom(id, start));
   }
 
@@ -369,7 +369,7 @@ export class MemberStore implements Store {
 
   /** Resolves when no command is partially applied. */
   #whenConsistent(): Promise<void> {
-    return promiseOf((done) => this.#member.applying.whenWhole(done));
+    return promiseOf((done) => this.#member.applying.whenConsistent(done));
   }
 
   #linearizable(): Promise<void> {
@@ -429,7 +429,7 @@ export class MemberStore implements Store {
       quotaBytes: this.#member.quota.bytes,
       alarms: machine.alarms.list(),
       errors: this.#member.problems(),
-      otherStores: this.#member.strangers.ofOtherStores().map(({ address }) => address),
+      otherStores: this.#member.foreignPeers.inOtherClusters().map(({ address }) => address),
       isAwaitingData: this.#member.isAwaitingData,
       isErasing: this.#member.erasure.isPending(machine.marks.erasedIndex),
       unreachable: links

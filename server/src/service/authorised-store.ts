@@ -23,11 +23,11 @@ export interface AuthorisedStoreSetup {
   readonly store: Store;
   readonly access: AccessControl;
   readonly secrets: UserSecrets;
-  readonly checkedWrites: ValidatedWrites;
+  readonly validatedWrites: ValidatedWrites;
   readonly limits: RequestLimits;
 }
 
-/** Checks the rights of one caller before it calls the store of a member. */
+/** Checks the permissions of one caller before it calls the store of a member. */
 export class AuthorisedStore implements CallerStore {
   readonly #setup: AuthorisedStoreSetup;
   readonly #store: Store;
@@ -85,7 +85,7 @@ export class AuthorisedStore implements CallerStore {
     request: RequestOf<Name>,
     options: RunOptions,
   ): Promise<Stamped<ReplyOf<Name>>> {
-    return this.#setup.checkedWrites.run(name, request, this.#caller, (checkedRevision) =>
+    return this.#setup.validatedWrites.run(name, request, this.#caller, (checkedRevision) =>
       this.run(name, request, { ...options, checkedRevision }),
     );
   }

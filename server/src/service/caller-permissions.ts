@@ -49,7 +49,7 @@ function withoutPermissions({ name, identity }: Caller): Caller {
 }
 
 function permissionsOf(view: AuthView, user: string): (permission: Permission) => boolean {
-  const permissions: AuthPermissions = view.rights(user);
+  const permissions: AuthPermissions = view.permissionsOf(user);
   return ({ action, range }) => {
     if (permissions.isRoot) return true;
     if (action === 'administer') {

@@ -16,7 +16,7 @@ export interface MemberServiceOptions extends ServiceOptions {
   readonly store: Store;
   /** Checks passwords and signs tokens. Without credentials, logins are refused. */
   readonly credentials?: Credentials;
-  readonly schemaJudge?: AsyncSchemaValidator;
+  readonly schemaValidator?: AsyncSchemaValidator;
   /** Refuses all requests until {@link MemberService.enableAuthIfNew} has succeeded. */
   readonly needsAuth?: boolean;
 }
@@ -46,7 +46,7 @@ export class MemberService extends Service {
       limits: this.limits,
       access: this.#access,
       secrets: this.authentication,
-      checkedWrites: new ValidatedWrites(store, () => this.requests.now(), options.schemaJudge),
+      validatedWrites: new ValidatedWrites(store, () => this.requests.now(), options.schemaValidator),
     };
   }
 
@@ -55,16 +55,16 @@ export class MemberService extends Service {
     return new AuthorisedStore(this.#setup, authenticated);
   }
 
-  lastingCaller(caller: Caller): Caller {
+  longLivedCaller(caller: Caller): Caller {
     return withoutExpiry(this.#access.withCurrentRights(caller));
   }
 
-  standing(place: Place, caller: Caller, linearizable: boolean): Promise<Stamped<QueuePosition>> {
+  queuePosition(place: Place, caller: Caller, linearizable: boolean): Promise<Stamped<QueuePosition>> {
     const current = this.#access.withCurrentRights(caller);
     authorise(current, 'read', { key: place.key, rangeEnd: emptyBytes });
     for (const queue of place.queues) authorise(current, 'read', queue);
-    if (!linearizable) return this.#store.standing(place);
-    return this.#store.confirmLeadership().then(() => this.standing(place, caller, false));
+    if (!linearizable) return this.#store.queuePosition(place);
+    return this.#store.confirmLeadership().then(() => this.queuePosition(place, caller, false));
   }
 
   openWatches(sink: WatchSink): Watches {
@@ -73,8 +73,8 @@ export class MemberService extends Service {
       const stream = store.openWatchStream(own);
       return { stream, create: (watchId, request) => stream.create(watchId, request) };
     };
-    const rights = new WatchPermissions(store, this.#access);
-    return new Watches({ store, open, rights, ends: this.watchEnds }, sink);
+    const permissions = new WatchPermissions(store, this.#access);
+    return new Watches({ store, open, permissions, ends: this.watchEnds }, sink);
   }
 
   /**

@@ -78,7 +78,7 @@ export type Forward = <Name extends UnaryMethodName>(
   budget: ResponseBudget,
 ) => Promise<ResultOf<Name>> | undefined;
 
-/** Runs and counts the requests of all APIs. The services of a member and of a gateway differ in who checks rights. */
+/** Runs and counts the requests of all APIs. The services of a member and of a gateway differ in who checks permissions. */
 export abstract class Service {
   readonly version: string;
   abstract readonly authentication: Authenticator;
@@ -166,7 +166,7 @@ export abstract class Service {
    * @param linearizable true if the entry may have been created at another member.
    * @throws TableError if the caller may not read the entry and its queues.
    */
-  abstract standing(
+  abstract queuePosition(
     place: Place,
     caller: Caller,
     linearizable: boolean,
@@ -177,7 +177,7 @@ export abstract class Service {
    * meantime.
    * @throws TableError `user_name_empty`, `invalid_auth_token`.
    */
-  abstract lastingCaller(caller: Caller): Caller;
+  abstract longLivedCaller(caller: Caller): Caller;
 
   /**
    * Returns the header of a response.

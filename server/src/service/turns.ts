@@ -15,10 +15,10 @@ export interface TurnRequest {
   readonly caller: Caller;
   /** True if the entry may have been created at another member. */
   readonly linearizable: boolean;
-  readonly woken: WakeCallback;
+  readonly onWake: WakeCallback;
 }
 
-interface Waiter extends Pick<TurnRequest, 'place' | 'caller' | 'woken'> {
+interface Waiter extends Pick<TurnRequest, 'place' | 'caller' | 'onWake'> {
   readonly isOnly: boolean;
 }
 
@@ -48,21 +48,21 @@ export class WaitingEntries {
    * {@link close} is called first.
    * @throws TableError (rejects) any read or watch error.
    */
-  async ask({ place, caller, linearizable, woken }: TurnRequest): Promise<Stamped<QueuePosition>> {
-    const standing = await this.#service.standing(place, caller, linearizable);
-    const { ahead, isOnly, stamp } = standing;
-    if (ahead === undefined || this.#isClosed) return standing;
+  async ask({ place, caller, linearizable, onWake }: TurnRequest): Promise<Stamped<QueuePosition>> {
+    const queuePosition = await this.#service.queuePosition(place, caller, linearizable);
+    const { ahead, isOnly, stamp } = queuePosition;
+    if (ahead === undefined || this.#isClosed) return queuePosition;
     const ranges = [ahead, place.key].map((key: ByteString) => ({ key, rangeEnd: emptyBytes }));
     const request = watchMessage.of({ startRevision: stamp.revision + 1 }, { ranges });
     const watches = this.#openWatches();
-    const longLived = this.#service.lastingCaller(caller);
+    const longLived = this.#service.longLivedCaller(caller);
     const prepared = watches.prepare(request, longLived);
     if (prepared !== undefined) await prepared;
-    if (this.#isClosed) return standing;
+    if (this.#isClosed) return queuePosition;
     const id = ++this.#lastId;
-    const wait = { place, caller: longLived, woken, isOnly };
+    const wait = { place, caller: longLived, onWake, isOnly };
     watches.create(id, request, longLived, () => this.#waiters.set(id, wait));
-    return standing;
+    return queuePosition;
   }
 
   close(): void {
@@ -79,7 +79,7 @@ export class WaitingEntries {
         for (const id of ids) this.#changed(id, batch);
       },
       progress: () => {},
-      ended: (id) => this.#take(id)?.woken(undefined),
+      ended: (id) => this.#take(id)?.onWake(undefined),
     });
     return this.#watches;
   }
@@ -87,7 +87,7 @@ export class WaitingEntries {
   #changed(id: number, { revision, events, more }: WatchBatch): void {
     const wait = this.#waiters.get(id);
     if (wait === undefined) return;
-    const { place, woken } = wait;
+    const { place, onWake } = wait;
     let [isCleared, isGone] = [false, false];
     for (const { kv } of events) {
       if (kv.key === place.key) isGone ||= isTombstone(kv);
@@ -97,7 +97,7 @@ export class WaitingEntries {
     this.#take(id);
     // The rest of the revision may delete the entry itself.
     const hasTurn = !isGone && wait.isOnly && !more;
-    if (hasTurn) woken(revision);
+    if (hasTurn) onWake(revision);
     // A sink must not call the store.
     void resolved.then(() => {
       this.#watches?.cancel(id);
@@ -105,15 +105,15 @@ export class WaitingEntries {
     });
   }
 
-  async #recheck({ place, caller, woken }: Waiter): Promise<void> {
+  async #recheck({ place, caller, onWake }: Waiter): Promise<void> {
     let revision: number | undefined;
     try {
-      const { exists, ahead, stamp } = await this.#service.standing(place, caller, false);
+      const { exists, ahead, stamp } = await this.#service.queuePosition(place, caller, false);
       if (exists && ahead === undefined) revision = stamp.revision;
     } catch {
       // The caller learns of the error when it asks again.
     }
-    if (!this.#isClosed) woken(revision);
+    if (!this.#isClosed) onWake(revision);
   }
 
   #take(id: number): Waiter | undefined {

@@ -25,8 +25,8 @@ export interface WatchSource {
 export interface WatchesSetup {
   readonly store: Pick<Store, 'waitForRevision'>;
   readonly open: (sink: WatchSink) => WatchSource;
-  /** Undefined if the source checks the rights of callers. */
-  readonly rights: WatchPermissions | undefined;
+  /** Undefined if the source checks the permissions of callers. */
+  readonly permissions: WatchPermissions | undefined;
   /** Number of watches that were closed by the server, by reason. */
   readonly ends: Map<string, number>;
 }
@@ -50,7 +50,7 @@ export class Watches {
   #hasPending = false;
   #isClosed = false;
 
-  constructor({ store, open, rights, ends }: WatchesSetup, sink: WatchSink) {
+  constructor({ store, open, permissions, ends }: WatchesSetup, sink: WatchSink) {
     this.#store = store;
     this.#sink = sink;
     this.#ends = ends;
@@ -68,8 +68,8 @@ export class Watches {
         if (this.#forget(watchId)) this.#sendEnd(watchId, end);
       },
     });
-    this.#permissions = rights;
-    this.#stopListening = rights?.onChange(() => this.#endUnauthorised());
+    this.#permissions = permissions;
+    this.#stopListening = permissions?.onChange(() => this.#endUnauthorised());
   }
 
   get size(): number {

@@ -83,7 +83,7 @@ async function openPort(
       warned: (sentence) => log.process('certificate_problem', sentence),
     },
   );
-  for (const { kind, text } of identity.flaws) {
+  for (const { kind, text } of identity.certProblems) {
     // `TlsIdentity` already warns about expiry.
     if (kind !== 'time') log.process('configured', `${settings.certFile} ${text}`);
   }

@@ -56,7 +56,7 @@ async function checkCertificates(config: TlsPorts): Promise<string[]> {
   const tls = await openTls(config, wrapLogger({ info: () => {}, warn, error: warn }, ''));
   tls.close();
   for (const port of ['client', 'peer'] as const) {
-    const certProblem = tls[port]?.flaws.find(({ kind }) => kind === 'time');
+    const certProblem = tls[port]?.certProblems.find(({ kind }) => kind === 'time');
     if (certProblem !== undefined) throw new Error(`${config[`${port}Tls`]?.certFile} ${certProblem.text}`);
     await refuseExpiredAuthorities(config[`${port}Tls`]?.caFile);
   }
@@ -66,10 +66,10 @@ async function checkCertificates(config: TlsPorts): Promise<string[]> {
 /** @throws Error (rejects) if no CA in the file is valid now, because every certificate would be refused. */
 async function refuseExpiredAuthorities(caFile: string | undefined): Promise<void> {
   if (caFile === undefined) return;
-  const flaws = certificatesIn(await readTextOf('CA certificate', caFile), caFile).map(validityProblem);
-  if (flaws.includes(undefined)) return;
+  const certProblems = certificatesIn(await readTextOf('CA certificate', caFile), caFile).map(validityProblem);
+  if (certProblems.includes(undefined)) return;
   throw new Error(
-    `${caFile} does not contain a valid CA certificate: the first one ${flaws[0]?.text}`,
+    `${caFile} does not contain a valid CA certificate: the first one ${certProblems[0]?.text}`,
   );
 }
 

@@ -84,7 +84,7 @@ function survey(
 ): Promise<{ readonly verdict: Verdict; readonly others: readonly Presence[] }> {
   let { self } = starter;
   const isReturning = self.stage === 'starting' && earlier === undefined;
-  const known = [...starter.fellows, ...starter.listed];
+  const known = [...starter.knownPeers, ...starter.listed];
   const addresses = known.filter((address) => host.bound(address) !== self.address);
   const mayBeDialed = hasKnownPort(config) || addresses.length > 0;
   // Founding members of a larger cluster wait for each other anyway, and `ForeignPeers` handles
@@ -99,7 +99,7 @@ function survey(
     self: () => self,
     addresses,
     listenMs: mayBeDialed && needsDialers ? listenTicks * config.heartbeatMs : 0,
-    settles: (other: Presence) =>
+    isConclusive: (other: Presence) =>
       isReturning ? isOwnClusterRunning(other, self) : expectsMemberAt(other, self.address),
   };
   return new Promise((resolve) => {
@@ -142,17 +142,17 @@ function startingMemberOf(
   const listed = configuredPeers(config);
   if (recovered === undefined) {
     const isAlone = config.join === undefined && config.initialCluster.length === 1;
-    return { self, isAlone, fellows: [], listed };
+    return { self, isAlone, knownPeers: [], listed };
   }
   const { clusterId, memberId } = recovered.identity;
   const { formerClusterIds } = recovered.machine.history;
-  const fellows = latestMembers(recovered)
+  const knownPeers = latestMembers(recovered)
     .filter((member) => member.memberId !== memberId && member.promotion === undefined)
     .map(({ peerAddress }) => peerAddress);
   return {
     self: { ...self, clusterId, formerClusterIds, stage: stageOf(recovered) },
-    isAlone: fellows.length === 0,
-    fellows,
+    isAlone: knownPeers.length === 0,
+    knownPeers,
     listed,
   };
 }

@@ -11,7 +11,7 @@ export interface StartingMember {
   /** True if the member needs no other member to elect a leader. */
   readonly isAlone: boolean;
   /** The peer addresses in its member table, excluding learners that await promotion. */
-  readonly fellows: readonly string[];
+  readonly knownPeers: readonly string[];
   /** The peer addresses in its settings. */
   readonly listed: readonly string[];
   /** Set if the member must not create a cluster. */
@@ -89,11 +89,11 @@ function hasServed({ stage }: Presence): boolean {
  * cluster's backup. An etcd snapshot may name no former cluster, leaving `member add` as the only
  * sign.
  */
-function supersedes(other: Presence, { self, fellows, listed }: StartingMember): boolean {
+function supersedes(other: Presence, { self, knownPeers, listed }: StartingMember): boolean {
   const lineage = [self.clusterId, ...self.formerClusterIds];
   if (lineage.includes(other.clusterId)) return false;
   const isAwaited = expectsMemberAt(other, self.address);
-  if (fellows.includes(other.address)) return isAwaited || other.formerClusterIds.length > 0;
+  if (knownPeers.includes(other.address)) return isAwaited || other.formerClusterIds.length > 0;
   // Any cluster can add a wrong address, or take over one that the settings still list.
   const isRelated = other.formerClusterIds.some((id) => lineage.includes(id));
   return isRelated ? other.stage === 'led' : isAwaited && listed.includes(other.address);

@@ -41,9 +41,9 @@ export async function prepareReplacement(
 }
 
 /** Returns the addresses of peers that may be expecting this member's replacement. */
-export function addressesKnownTo({ machine, strangers, joined }: Member): string[] {
+export function addressesKnownTo({ machine, foreignPeers, joined }: Member): string[] {
   const listed = machine.members.list().map(({ peerAddress }) => peerAddress);
-  return joined ? listed : [...listed, ...strangers.addresses()];
+  return joined ? listed : [...listed, ...foreignPeers.addresses()];
 }
 
 /** The member has stopped, and its data directory now belongs to its replacement. */

@@ -78,11 +78,11 @@ export async function openUpstreamService(
     dial,
     connected: () => history.lost(),
     foreign: (endpoint, clusterId) => reports.foreign(endpoint, clusterId),
-    replaced: (clusterId) => replacements.byOther(clusterId),
+    replaced: (clusterId) => replacements.recordNewCluster(clusterId),
     refused: (user) => authentication.forget(user),
   });
   closers.push(async () => cluster.close());
-  const history = new RestoreDetector({ cluster, replaced: () => replacements.noticed() });
+  const history = new RestoreDetector({ cluster, replaced: () => replacements.recordRestore() });
   const authentication = new UpstreamAuthentication({
     calls: cluster,
     wallMs: () => clock.wallMs(),
@@ -101,7 +101,7 @@ export async function openUpstreamService(
     cluster,
     isLockstep,
     health: () => connections.health,
-    replaced: () => replacements.noticed(),
+    replaced: () => replacements.recordRestore(),
   });
   closers.push(async () => lockstep?.close());
   if (lockstep === undefined) await replacements.begin(cluster);
@@ -125,8 +125,8 @@ export async function openUpstreamService(
     name,
     id: String(randomBytes(8).readBigUInt64LE() >> 1n || 1n),
     history: lockstep === undefined ? history : undefined,
-    shownIds:
-      lockstep === undefined ? () => replacements.shownIds(cluster.clusterId ?? '0') : undefined,
+    advertisedIds:
+      lockstep === undefined ? () => replacements.advertisedIds(cluster.clusterId ?? '0') : undefined,
     clock,
     lockstep,
     cache: cacheBytes === 0 ? undefined : new ReadCache({ bytesMax: cacheBytes, watches, clock }),

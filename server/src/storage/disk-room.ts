@@ -12,7 +12,7 @@ export interface DiskCapacity {
   readonly segmentBytes: number;
 }
 
-export function measureRoom(disk: Disk, segmentBytesMax: number): DiskCapacity {
+export function measureDisk(disk: Disk, segmentBytesMax: number): DiskCapacity {
   const freeBytes = disk.freeBytes?.() ?? Infinity;
   const totalBytes = freeBytes + (disk.usedBytes?.() ?? 0);
   const mebibytes = Math.max(1, Math.floor(totalBytes / segmentsPerDisk / mebibyte));

@@ -214,7 +214,7 @@ test('a gateway and a member find the entry ahead in random queues', async () =>
       const nearest = older.findLast((one) => one.relation !== 'unrelated');
       const ahead = nearest?.relation === 'blocks' ? nearest.key : undefined;
       const expected = { exists: true, ahead, isOnly: older.length === 1, stamp };
-      assert.deepEqual(await service.standing(place, anyone, false), expected);
+      assert.deepEqual(await service.queuePosition(place, anyone, false), expected);
       assert.deepEqual(await readQueuePosition(store, place), expected);
       older.push({ key, relation });
     }

@@ -11,7 +11,7 @@ export const splitBrainBugs: readonly PlantedBug[] = [
       },
     ],
     effect: 'The founder of a grown cluster begins a second store on an empty disk.',
-    world: 'slips',
+    world: 'mistakes',
     seeds: 100,
   },
   {
@@ -24,7 +24,7 @@ export const splitBrainBugs: readonly PlantedBug[] = [
       },
     ],
     effect: 'A member that was restored by mistake serves beside its cluster.',
-    world: 'slips',
+    world: 'mistakes',
     seeds: 100,
   },
   {
@@ -37,7 +37,7 @@ export const splitBrainBugs: readonly PlantedBug[] = [
       },
     ],
     effect: 'A recovered member serves while the old members are electing a leader.',
-    world: 'slips',
+    world: 'mistakes',
     seeds: 100,
   },
   {
@@ -50,7 +50,7 @@ export const splitBrainBugs: readonly PlantedBug[] = [
       },
     ],
     effect: 'The old majority serves beside a recovered member.',
-    world: 'slips',
+    world: 'mistakes',
     seeds: 100,
   },
   {
@@ -63,7 +63,7 @@ export const splitBrainBugs: readonly PlantedBug[] = [
       },
     ],
     effect: 'The members of one restore serve beside the next restore of the same backup.',
-    world: 'slips',
+    world: 'mistakes',
     seeds: 100,
   },
   {
@@ -76,7 +76,7 @@ export const splitBrainBugs: readonly PlantedBug[] = [
       },
     ],
     effect: 'A restart makes a healthy majority stop for a stranger.',
-    world: 'slips',
+    world: 'mistakes',
     seeds: 100,
   },
   {
@@ -89,7 +89,7 @@ export const splitBrainBugs: readonly PlantedBug[] = [
       },
     ],
     effect: 'A member that has given way serves while the right cluster is down.',
-    world: 'slips',
+    world: 'mistakes',
     seeds: 100,
   },
   {
@@ -102,7 +102,7 @@ export const splitBrainBugs: readonly PlantedBug[] = [
       },
     ],
     effect: 'A returning member asks only the members in its last snapshot.',
-    world: 'slips',
+    world: 'mistakes',
     seeds: 100,
   },
   {
@@ -115,7 +115,7 @@ export const splitBrainBugs: readonly PlantedBug[] = [
       },
     ],
     effect: 'A replaced member does not join with its old settings.',
-    world: 'slips',
+    world: 'mistakes',
     seeds: 100,
   },
   {
@@ -128,7 +128,7 @@ export const splitBrainBugs: readonly PlantedBug[] = [
       },
     ],
     effect: 'Revisions repeat after a second restore.',
-    world: 'slips',
+    world: 'mistakes',
     seeds: 100,
   },
 ];

@@ -39,7 +39,7 @@ const troubles = {
     update(all);
   },
   'a check fails without an update': (_, [first, ...others]) => {
-    first.turnRed(red.why);
+    first.failChecks(red.why);
     update(others);
   },
   'a host is gone': (_, [first, ...others]) => {

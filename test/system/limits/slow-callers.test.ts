@@ -22,23 +22,23 @@ const headers = `\0\0\x40\x01\x04\0\0\0\x01${'\x83\x86'.repeat(32)}`;
 interface Caller {
   readonly name: string;
   /** Sent immediately, before the bytes of `slowly`. */
-  readonly atOnce: string;
+  readonly immediately: string;
   readonly slowly: string;
 }
 
 const callers: readonly Caller[] = [
-  { name: 'HTTP/1', atOnce: '', slowly: 'GET /version HTTP/1.1\r\nhost: localhost\r\n' },
-  { name: 'HTTP/2', atOnce: '', slowly: preface },
-  { name: 'gRPC', atOnce: preface + settings, slowly: headers },
+  { name: 'HTTP/1', immediately: '', slowly: 'GET /version HTTP/1.1\r\nhost: localhost\r\n' },
+  { name: 'HTTP/2', immediately: '', slowly: preface },
+  { name: 'gRPC', immediately: preface + settings, slowly: headers },
 ];
 
 /** Sends the request byte by byte, and asserts that the member closes the connection after the limit, but before the last byte. */
 async function trickle(socket: Socket, caller: Caller, begun: number): Promise<void> {
-  const { name, atOnce, slowly } = caller;
+  const { name, immediately, slowly } = caller;
   socket.on('error', () => {});
   socket.resume();
   const closed = closeOf(socket);
-  if (atOnce !== '') socket.write(atOnce, 'latin1');
+  if (immediately !== '') socket.write(immediately, 'latin1');
   let at = 0;
   const timer = setInterval(() => {
     if (at === slowly.length || !socket.writable) socket.destroy();
@@ -84,7 +84,7 @@ describe('a member closes a connection that does not complete a request in time'
     const authority = new TestAuthority(t);
     const { certFile, keyFile } = authority.issue('server');
     const port = await serve(t, '--cert-file', certFile, '--key-file', keyFile);
-    const hello = { name: 'a handshake', atOnce: '\x16\x03\x01\x02', slowly: '\0'.repeat(40) };
+    const hello = { name: 'a handshake', immediately: '\x16\x03\x01\x02', slowly: '\0'.repeat(40) };
     const begun = performance.now();
     await Promise.all([
       trickle(connect(port, '127.0.0.1'), hello, begun),

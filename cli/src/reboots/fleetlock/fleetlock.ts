@@ -21,7 +21,7 @@ export const fleetlock = group({
   place: 'extras',
   description:
     'Holds a slot on any FleetLock server while a job runs, just as a host does during a reboot.',
-  verbs: [
+  commands: [
     defineCommand({
       usage: 'lock',
       summary: 'wait for a slot in a group',

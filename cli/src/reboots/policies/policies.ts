@@ -20,7 +20,7 @@ export const groups = group({
   description:
     "Manages groups of hosts. A group's policy limits how many of its hosts may be down, " +
     'and when.',
-  verbs: [
+  commands: [
     defineCommand({
       usage: 'set <name>',
       summary: 'declare a group or change its policy',
@@ -125,7 +125,7 @@ export const fleet = group({
   name: 'fleet',
   summary: 'set fleet-wide limits and windows',
   description: "Manages the fleet-wide policy, which applies on top of each group's own policy.",
-  verbs: [
+  commands: [
     defineCommand({
       usage: 'set',
       summary: 'change the fleet-wide policy',

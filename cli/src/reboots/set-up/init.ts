@@ -108,8 +108,8 @@ export async function init(
       await changes.write({ path: machine.paths.token, text: `${text}\n`, mode: secretMode });
       await setCredentials(context, client, token);
       if (member !== undefined) await changes.write(await fleetAdminFile(machine, member, token));
-      const ofPages = await statsPageWarnings(balancers);
-      return answerOf(plan, found, { token, text, written: changes.written, ofPages });
+      const statsWarnings = await statsPageWarnings(balancers);
+      return answerOf(plan, found, { token, text, written: changes.written, statsWarnings });
     });
   });
 }
@@ -340,10 +340,10 @@ interface InitResult {
   readonly text: string;
   readonly written: readonly string[];
   /** Warnings about the stats pages. */
-  readonly ofPages: readonly string[];
+  readonly statsWarnings: readonly string[];
 }
 
-function answerOf(plan: InitPlan, found: StoreState, { token, text, written, ofPages }: InitResult): Answer {
+function answerOf(plan: InitPlan, found: StoreState, { token, text, written, statsWarnings }: InitResult): Answer {
   const { endpoints, group, login } = token;
   const pages = statsPagesOf(plan, found);
   const isLocal = endpoints.some((one) => /^(\w+:\/\/)?(127\.|localhost\b|\[::1\])/.test(one));
@@ -369,7 +369,7 @@ function answerOf(plan: InitPlan, found: StoreState, { token, text, written, ofP
       'Finally, check that no host is down: lockstep reboot status',
     ],
     warnings: [
-      ...ofPages,
+      ...statsWarnings,
       ...(hasLostFleet(plan, found)
         ? [
             `the fleet is paused because ${lostText}; set them again, then run "lockstep reboot resume --all"`,

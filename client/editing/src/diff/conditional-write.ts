@@ -95,7 +95,7 @@ export class GuardedWrite {
       const reply = await this.#client.txn({
         compare: this.#conditions(changes),
         success,
-        large: isLarge(changes, this.#plan.room),
+        large: isLarge(changes, this.#plan.capacity),
       });
       const own = reply.succeeded ? reply.results[0]?.revision : undefined;
       return { isWritten: reply.succeeded, revision: own ?? reply.header.revision };
@@ -117,7 +117,7 @@ export class GuardedWrite {
 
   /** Returns range conditions that detect newer keys, plus as many single-key conditions as fit. */
   #conditions(changes: readonly Change[]): Compare[] {
-    const most = this.#plan.room.txnOperationsMax;
+    const most = this.#plan.capacity.txnOperationsMax;
     const conditions = this.#plan.comparison.selectors
       .flatMap((one) =>
         'prefix' in one ? quietRanges(one.prefix, this.#expected, this.#busy) : [],
@@ -125,17 +125,17 @@ export class GuardedWrite {
       .sort((one, other) => other.count - one.count)
       .slice(0, Math.min(rangesMax, most))
       .map(({ range }) => compare.modRevision(range, '<', this.#revision + 1));
-    const large = isLarge(changes, this.#plan.room);
+    const large = isLarge(changes, this.#plan.capacity);
     // New keys come last, because the range conditions already cover them.
     const own = changes
       .toSorted((one, other) => Number(one.type === 'add') - Number(other.type === 'add'))
       .map(({ key }) => bytesFromArray(key));
-    let room = large ? conditionBytesMax : guardedBytesMax(this.#plan.room) - sizeOf(changes);
+    let capacity = large ? conditionBytesMax : guardedBytesMax(this.#plan.capacity) - sizeOf(changes);
     for (const [at, key] of [...own, ...this.#plan.kept.keys()].entries()) {
       // The size of the changes includes their own conditions.
       const bytes = large || at >= own.length ? key.length : 0;
-      room -= bytes;
-      if (conditions.length >= most || (bytes > 0 && room < 0)) break;
+      capacity -= bytes;
+      if (conditions.length >= most || (bytes > 0 && capacity < 0)) break;
       conditions.push(compare.modRevision(arrayFromBytes(key), '=', this.#expected.get(key) ?? 0));
     }
     return conditions;
@@ -215,12 +215,12 @@ function quietRanges(
 /** Returns the new value of each change; undefined for a delete. @throws Error if a value is not the one that was compared. */
 export async function newValues(
   changes: readonly Change[],
-  { comparison: { target }, room }: Plan,
+  { comparison: { target }, capacity }: Plan,
 ): Promise<(Uint8Array | undefined)[]> {
   const puts = changes.filter(({ type, interim }) => type !== 'delete' && interim === undefined);
   const values = new Map<Change, Uint8Array | undefined>();
   // A target may read them in one transaction.
-  for (const some of batchesOf(puts, room)) {
+  for (const some of batchesOf(puts, capacity)) {
     const read = await target.values(some.map(({ key }) => key));
     for (const [at, change] of some.entries()) values.set(change, read[at]);
   }

@@ -92,7 +92,7 @@ export interface Plan extends Baseline {
   readonly changes: readonly Change[];
   readonly retyped: readonly TypeChange[];
   readonly transactions: readonly (readonly Change[])[];
-  readonly room: RequestLimits;
+  readonly capacity: RequestLimits;
   /**
    * Identifies the store's history. It changes if the store is replaced, which invalidates the
    * revisions.

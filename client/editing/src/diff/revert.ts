@@ -91,7 +91,7 @@ export async function revertComparison(
   };
   const keyOf = (name: string): Uint8Array => bytesOfText(origin.prefix + name);
   if (until === undefined) {
-    target.noteDoubt(origin, now.folder, () => true);
+    target.warnOfHiddenTypes(origin, now.folder, () => true);
     const staying = filterEntries(now.folder.entries, ({ name }) => target.hasForgotten(keyOf(name)));
     const forms = new Map([...(staying.size > 0 ? now.folder.forms : []), ...origin.forms]);
     const entries = withKeptEntries(origin.entries, staying, now.folder.entries);
@@ -122,7 +122,7 @@ export async function revertComparison(
     },
     includes: (one) => isUndone(keyIn(one)) && target.includes(one),
   };
-  target.noteDoubt(origin, now.folder, (name) => isUndone(keyOf(name)));
+  target.warnOfHiddenTypes(origin, now.folder, (name) => isUndone(keyOf(name)));
   const wanted = withoutChange(
     origin,
     after.folder,
@@ -348,19 +348,19 @@ class PastKeys implements Target<StoredPair> {
   }
 
   /** Warns if a value gets its old bytes back, but its type is in a shape that the user cannot read. */
-  noteDoubt(past: Folder, now: Folder, isReverted: (name: string) => boolean): void {
+  warnOfHiddenTypes(past: Folder, now: Folder, isReverted: (name: string) => boolean): void {
     const { prefix, entries, hidden } = past;
     const untyped = filterEntries(entries, ({ kind }) => kind === unknownKind);
     const values = new Map([...untyped].map(([name, { text }]) => [name, text]));
     const createRevisionOf = (name: string): number =>
       this.#createRevisions.get(prefix + name) ?? 0;
-    const doubt = doubtOfTypes(
+    const warning = doubtOfTypes(
       prefix,
       { values, outer: undefined, createRevisionOf },
       hidden,
       (name) => isReverted(name) && now.entries.get(name)?.text !== values.get(name),
     );
-    if (doubt !== undefined) this.#request.note(printableText(doubt));
+    if (warning !== undefined) this.#request.note(printableText(warning));
   }
 
   hasForgotten(key: Uint8Array): boolean {

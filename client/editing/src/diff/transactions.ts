@@ -43,8 +43,8 @@ export function sizeOf(changes: readonly Pick<Change, 'key' | 'bytes'>[]): numbe
   return changes.reduce((sum, { key, bytes }) => sum + 3 * key.length + bytes, 0);
 }
 
-export function isLarge(changes: readonly Change[], room: RequestLimits): boolean {
-  return changes.length > room.txnOperationsMax || sizeOf(changes) > room.requestBytesMax;
+export function isLarge(changes: readonly Change[], capacity: RequestLimits): boolean {
+  return changes.length > capacity.txnOperationsMax || sizeOf(changes) > capacity.requestBytesMax;
 }
 
 /**
@@ -55,16 +55,16 @@ export async function transactionsFor(
   client: Client,
   changes: readonly Change[],
   shapeDiffs: readonly Difference[],
-): Promise<Pick<Plan, 'transactions' | 'room'>> {
-  let room = await readLimits(client);
-  for (const change of changes) refuseTooLarge(change, room);
+): Promise<Pick<Plan, 'transactions' | 'capacity'>> {
+  let capacity = await readLimits(client);
+  for (const change of changes) refuseTooLarge(change, capacity);
   const ranked = changes
     .map((change) => ({ change, rank: rankOf(change) }))
     .sort((one, other) => one.rank - other.rank)
     .map(({ change }) => change);
   const [first] = ranked;
-  if (first === undefined) return { transactions: [], room };
-  if (!isLarge(changes, room)) return { transactions: [ranked], room };
+  if (first === undefined) return { transactions: [], capacity };
+  if (!isLarge(changes, capacity)) return { transactions: [ranked], capacity };
   const accepts = (request: DryRun): Promise<boolean> =>
     dryRun(client, first.key, request).then(
       () => true,
@@ -78,16 +78,16 @@ export async function transactionsFor(
   const fitsLarge =
     changes.length <= limits.largeTxnWritesMax &&
     changes.reduce((sum, { wireBytes }) => sum + wireBytes, 0) <= largeBytesMax;
-  if (fitsLarge && (await accepts({ success, large: true }))) return { transactions: [ranked], room };
+  if (fitsLarge && (await accepts({ success, large: true }))) return { transactions: [ranked], capacity };
   const reads = ranked
     .slice(1, limits.txnOperationsMax)
     .map(({ key }) => op.get(key, { keysOnly: true }));
-  if (room === defaultLimits && (await accepts({ success: [...success, ...reads] }))) room = limits;
-  return { transactions: batchesOf(ranked, room, shapeDiffs), room };
+  if (capacity === defaultLimits && (await accepts({ success: [...success, ...reads] }))) capacity = limits;
+  return { transactions: batchesOf(ranked, capacity, shapeDiffs), capacity };
 }
 
-function refuseTooLarge({ key, bytes }: Change, room: RequestLimits): void {
-  const most = valueBytesMax(key, room);
+function refuseTooLarge({ key, bytes }: Change, capacity: RequestLimits): void {
+  const most = valueBytesMax(key, capacity);
   if (bytes <= most) return;
   const advice = isShapeChange({ key }) ? `; ${splitFileAdvice}` : '';
   throw new Error(
@@ -146,10 +146,10 @@ function rankOf(change: Change): number {
  */
 export function batchesOf(
   changes: readonly Change[],
-  room: RequestLimits,
+  capacity: RequestLimits,
   shapeDiffs: readonly Difference[] = [],
 ): (readonly Change[])[] {
-  if (!isLarge(changes, room)) return changes.length === 0 ? [] : [changes];
+  if (!isLarge(changes, capacity)) return changes.length === 0 ? [] : [changes];
   const steps = new ShapeSteps(changes, shapeDiffs);
   const batches: Change[][] = [];
   let batch = new Set<Change>();
@@ -157,7 +157,7 @@ export function batchesOf(
   const close = (): void => {
     const written = steps.take([...batch]);
     const [first] = written;
-    if (first !== undefined && isLarge(written, room))
+    if (first !== undefined && isLarge(written, capacity))
       throw new Error(
         `nothing was written: ${printable(first.key)} and its new type do not fit in one transaction; delete that key first`,
       );
@@ -167,8 +167,8 @@ export function batchesOf(
   for (const group of steps.groups()) {
     const more = (): Change[] => group.filter((one) => !batch.has(one));
     const isFull =
-      batch.size + more().length > room.txnOperationsMax ||
-      bytes + sizeOf(more()) > guardedBytesMax(room);
+      batch.size + more().length > capacity.txnOperationsMax ||
+      bytes + sizeOf(more()) > guardedBytesMax(capacity);
     if (isFull) close();
     bytes += sizeOf(more());
     for (const one of group) batch.add(one);

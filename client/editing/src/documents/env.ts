@@ -47,10 +47,10 @@ export function readEnv(text: string): ReadDocument {
     if (shellSyntax[quote ?? '']?.test(value)) doubtful.push(`${name} (line ${first})`);
     variables.set(name, JSON.stringify(quote === '"' ? value.replaceAll('\\n', '\n') : value));
   }
-  const doubt = `these values are stored literally, although a shell would expand or execute parts of them, such as variable references: ${shortList(doubtful, ', ')}`;
+  const warning = `these values are stored literally, although a shell would expand or execute parts of them, such as variable references: ${shortList(doubtful, ', ')}`;
   return {
     value: variables,
-    notes: [...(doubtful.length > 0 ? [doubt] : []), ...(hasComments ? [commentsNote] : [])],
+    notes: [...(doubtful.length > 0 ? [warning] : []), ...(hasComments ? [commentsNote] : [])],
   };
 }
 

@@ -9,7 +9,7 @@ export interface ExportedFolder {
   readonly values: readonly NamedValue[];
   readonly outer: Shape | undefined;
   /** A warning if the user may not read the types. */
-  readonly doubt: string | undefined;
+  readonly warning: string | undefined;
 }
 
 export interface ExportRequest {
@@ -36,5 +36,5 @@ export async function readFolder(
   const { around, hidden } = await shapesAround({ prefix }, currentKey(client, scan.revision));
   const names = new Set(values.map(({ name }) => name));
   const outer = outerShape(around, prefix, (key) => names.has(key.slice(prefix.length)));
-  return { values, outer, doubt: typeWarning(prefix, values, outer, hidden) };
+  return { values, outer, warning: typeWarning(prefix, values, outer, hidden) };
 }

@@ -72,6 +72,6 @@ export function typeWarning(
     outer,
     createRevisionOf: (name: string) => revisions.get(name) ?? 0,
   };
-  const doubt = doubtOfTypes(prefix, layer, hidden);
-  return doubt && printableText(doubt);
+  const warning = doubtOfTypes(prefix, layer, hidden);
+  return warning && printableText(warning);
 }

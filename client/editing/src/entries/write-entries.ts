@@ -5,7 +5,7 @@
 
 import type { Client } from '@lockstep/client';
 import {
-  remedyOfDoubt,
+  hiddenTypesRemedy,
   deniedAmong,
   describedBy,
   describedFolder,
@@ -160,12 +160,12 @@ async function shapesFor(client: Client, now: Folder, wanted: DesiredContent): P
     if (haveClash(leavesOf(shape.names), typed)) await refuseUnwritable(client, now, folder);
   }
   // A revert must not guess a type that a hidden shape may have.
-  const isOriginHidden = origin && remedyOfDoubt(origin.prefix, origin.hidden) !== undefined;
+  const isOriginHidden = origin && hiddenTypesRemedy(origin.prefix, origin.hidden) !== undefined;
   const needsPin = ({ text, kind }: Entry): boolean =>
     !isAlwaysText(text) && !(isOriginHidden && kind === unknownKind);
   // The folder's own shape must override any shapes that the user cannot update.
   const pinned = new Set([
-    ...(remedyOfDoubt(prefix, hidden) ? changed.filter(needsPin) : []),
+    ...(hiddenTypesRemedy(prefix, hidden) ? changed.filter(needsPin) : []),
     ...[...unwritable].flatMap(([folder, shape]) =>
       mistypedLeaves(shape, prefix.slice(folder.length), wanted.entries.values()),
     ),

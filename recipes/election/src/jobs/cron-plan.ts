@@ -48,7 +48,7 @@ export class CronPlan implements JobPlan {
     return this.#options.schedule.next(scheduledAt) ?? Infinity;
   }
 
-  passOver(record: JobRecord, untilMs: number): MissedTimes | undefined {
+  skipUntil(record: JobRecord, untilMs: number): MissedTimes | undefined {
     const pending = this.#pending(record);
     return pending && pending.next <= untilMs ? missedUntil(pending, untilMs) : undefined;
   }

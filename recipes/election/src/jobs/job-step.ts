@@ -186,7 +186,7 @@ function restoreStep({ record, rules, clusterId }: JobView, restoredAt: number):
   if (phase.kind === 'running' && phase.run.startedAt <= restoredAt)
     return giveUp(record, phase.run, interrupted);
   if (phase.kind === 'retrying' && phase.retryAt <= restoredAt) return dropRetry(record, phase);
-  const missed = rules.plan.passOver(record, restoredAt, 'restored');
+  const missed = rules.plan.skipUntil(record, restoredAt, 'restored');
   const passed = missed === undefined ? record : withMissed(record, missed, 'restored');
   return { kind: 'pass restore', record: { ...passed, clusterId } };
 }
@@ -220,7 +220,7 @@ function pauseStep(view: JobView, now: ClockReading): Step | undefined {
   const before = missedBy(view, Math.min(pause.since, now.wallMs), now);
   if (before !== undefined) return missStep(record, before);
   const untilMs = pause.kind === 'over' ? Math.min(pause.at, now.wallMs) : now.wallMs;
-  const missed = rules.plan.passOver(record, untilMs, 'paused') ?? missedBy(view, untilMs, now);
+  const missed = rules.plan.skipUntil(record, untilMs, 'paused') ?? missedBy(view, untilMs, now);
   if (missed !== undefined) {
     if (isPaused && !isRequested && pauseReportInMs > 0)
       return { kind: 'wait', ms: pauseReportInMs };

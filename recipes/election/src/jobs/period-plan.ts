@@ -38,7 +38,7 @@ export class PeriodPlan implements JobPlan {
     return scheduledAt + this.#options.everyMs;
   }
 
-  passOver(
+  skipUntil(
     { progress }: JobRecord,
     untilMs: number,
     why: 'paused' | 'restored',

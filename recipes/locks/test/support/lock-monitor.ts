@@ -120,7 +120,7 @@ export class LockMonitor {
   }
 
   /** Checks that an error of a lock is true. */
-  judge(flow: Flow, name: string, error: unknown): void {
+  checkError(flow: Flow, name: string, error: unknown): void {
     if (!(error instanceof Error) || this.#judged.has(error)) return;
     this.#judged.add(error);
     const { process, identity } = flow.replica;

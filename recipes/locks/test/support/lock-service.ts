@@ -157,14 +157,14 @@ class LockService {
             .do(process.version.client.op.put(`log/${name}`, flow.what))
             .commit();
         } catch (error) {
-          this.monitor.judge(flow, name, error);
+          this.monitor.checkError(flow, name, error);
           throw error;
         } finally {
           leave();
         }
       });
     } catch (error) {
-      this.monitor.judge(flow, name, error);
+      this.monitor.checkError(flow, name, error);
       throw error;
     } finally {
       flow.waits = undefined;

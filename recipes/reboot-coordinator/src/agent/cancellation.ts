@@ -61,7 +61,7 @@ export class Cancellation {
     try {
       const now = await context.record.read();
       if (!isAtStepOf(own, now, context)) return 'the slot was released';
-      if (now.phase.kind === 'calledOff') return `${notPermitted}: ${now.phase.verdict.whyNot}`;
+      if (now.phase.kind === 'canceled') return `${notPermitted}: ${now.phase.verdict.whyNot}`;
       return await whyRequestCanceled(own, context);
     } catch (error) {
       if (error instanceof HostRefusedError) return error.message;

@@ -75,7 +75,7 @@ function withoutPackages(host: RegisteredHost, order: Order): RegisteredHost {
   const request = {
     ...phase.request,
     packages: undefined,
-    origin: 'order',
+    origin: 'operator',
     reason: manualReason(order),
   } as const;
   return { ...host, phase: { ...phase, request } };
@@ -190,7 +190,7 @@ async function startIfAllowed(own: SlotHolder, context: AgentContext): Promise<b
   const { request, slot } = own.phase;
   const notPaused = keys.stops(own.group, own.id).map((key) => compare.missing(key));
   if (request.target !== undefined) notPaused.push(await ifVersionAllowed(request.target, context));
-  const order = request.origin === 'order' ? [compare.exists(keys.now(own.id))] : [];
+  const order = request.origin === 'operator' ? [compare.exists(keys.now(own.id))] : [];
   const next = request.packages === undefined ? markRebooting : markInstalling;
   return advance(own, context, (host, at) => next(host, slot.id, at), [...notPaused, ...order]);
 }
@@ -226,7 +226,7 @@ async function requestRecheck(own: SlotHolder, context: AgentContext): Promise<O
   while (clock.now() < timeoutAt && !until.aborted) {
     const { phase } = await record.read();
     if (slotOf(phase)?.id !== grant) return { whyNot: 'the slot was released' };
-    if (phase.kind === 'judged') return phase.verdict;
+    if (phase.kind === 'rechecked') return phase.verdict;
     await record.nextChange(Math.min(settings.checkEveryMs, timeoutAt - clock.now()));
   }
   return { whyNot: `no coordinator made a decision within ${durationText(recheckMsMax)}` };

@@ -70,7 +70,7 @@ export class HealthMonitor {
     this.#failedChecks = found === undefined ? 0 : this.#failedChecks + 1;
     this.#healthySince = found === undefined ? (this.#healthySince ?? now) : undefined;
     if (found !== undefined) {
-      if (health.kind === 'red')
+      if (health.kind === 'unhealthy')
         return isDecisive || hasChanged(found, health) ? writeHealth(found, context) : steadyIntervalMs;
       if (this.#failedChecks < failedChecksMin && !('isHeld' in found && found.isHeld)) return checkEveryMs;
       const what =
@@ -141,10 +141,10 @@ async function followCanaryPeriod(
 async function writeHealth(
   found: HealthFailure | undefined,
   context: AgentContext,
-  wasGreen = false,
+  wasHealthy = false,
 ): Promise<number> {
   const { record, identity, store } = context;
-  const when = { session: identity.session.leaseId, at: store.clock.now(), wasGreen };
+  const when = { session: identity.session.leaseId, at: store.clock.now(), wasHealthy };
   await record.change((now) => (holdsSlot(now.phase) ? undefined : recordHealth(now, found, when)));
   return steadyIntervalMs;
 }

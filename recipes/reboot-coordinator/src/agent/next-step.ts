@@ -27,9 +27,9 @@ export function nextAgentStep(phase: SlotPhase, { bootId, mayFallBack }: LocalFa
       return inSameBoot('begin');
     case 'draining':
     case 'installed':
-    case 'calledOff':
+    case 'canceled':
     case 'drained':
-    case 'judged':
+    case 'rechecked':
       return inSameBoot('drain');
     // An installation is always completed, even after a reboot or once the host is overdue.
     case 'installing':

@@ -29,7 +29,7 @@ export async function whyRequestCanceled(
   { id, phase }: SlotHolder,
   { store, until }: StoreAccess,
 ): Promise<string | undefined> {
-  if (phase.request.origin !== 'order') return undefined;
+  if (phase.request.origin !== 'operator') return undefined;
   const order = await store.client.get(store.keys.now(id), { signal: until });
   return order === undefined ? 'the reboot request was canceled' : undefined;
 }

@@ -111,7 +111,7 @@ export class UpdatePoller {
 }
 
 function isManualRequest(host: RegisteredHost | undefined): boolean {
-  return requestOf(host?.phase)?.origin === 'order';
+  return requestOf(host?.phase)?.origin === 'operator';
 }
 
 async function pollHost(own: RegisteredHost, context: AgentContext): Promise<PollResult> {
@@ -136,7 +136,7 @@ async function pollHost(own: RegisteredHost, context: AgentContext): Promise<Pol
     return withUpdates(need, pending);
   const reason = manualReason(order);
   // A manual reboot also boots the installed version, which may be paused or untested.
-  return { needed: 'yes', origin: 'order', reason, ...(await settings.host.nextVersion(until)) };
+  return { needed: 'yes', origin: 'operator', reason, ...(await settings.host.nextVersion(until)) };
 }
 
 /** Packages come first, because they may replace the kernel that the host would boot. */

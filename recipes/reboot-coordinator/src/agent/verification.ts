@@ -235,7 +235,7 @@ export class Verification {
 
   /** Records that the checks have passed for the soak period. */
   #asHealthy(host: RegisteredHost): RegisteredHost {
-    return withSoakState(host, { kind: 'green', session: this.#context.identity.session.leaseId });
+    return withSoakState(host, { kind: 'healthy', session: this.#context.identity.session.leaseId });
   }
 
   #change(make: (now: RegisteredHost, at: number) => Step): Promise<void> {

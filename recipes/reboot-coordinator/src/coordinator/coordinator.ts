@@ -178,7 +178,7 @@ export class Coordinator {
     const seen = { fleet, revision, signal };
     const blockedAt = await writeBlockOrHalt(this.#store, seen, { signal });
     if (blockedAt !== undefined) return this.#continueAt(blockedAt);
-    const recheckedAt = await this.#decisions.judge(this.circumstances, seen);
+    const recheckedAt = await this.#decisions.recheck(this.circumstances, seen);
     if (recheckedAt !== undefined) return this.#continueAt(recheckedAt);
     const decision = decide(fleet, this.circumstances);
     // Record passes first, because a host with a slot no longer counts as evidence for its last

@@ -208,7 +208,7 @@ export class OperatorActions {
       // Request the reboot here, without waiting for the agent's next poll.
       const step =
         known.via === 'agent' && known.phase.kind !== 'waiting'
-          ? requestReboot(known, { reason: manualReason(order), origin: 'order' }, at)
+          ? requestReboot(known, { reason: manualReason(order), origin: 'operator' }, at)
           : undefined;
       const key = keys.host(host);
       isWritten = await this.#write(

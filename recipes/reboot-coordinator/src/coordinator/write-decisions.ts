@@ -74,7 +74,7 @@ export class DecisionWriter {
   }
 
   /** Takes the next step of a recheck. @returns undefined if there is nothing to do now. */
-  async judge(what: Circumstances, seen: DecisionInput): Promise<number | undefined> {
+  async recheck(what: Circumstances, seen: DecisionInput): Promise<number | undefined> {
     const { fleet, revision, signal } = seen;
     const { holders } = fleet;
     const unaware = holders.find(drainsWithoutRecheck);

@@ -62,7 +62,7 @@ export function delayText(host: HostStatus, now?: number): string | undefined {
   if (absence !== undefined) return `${absence.why}; start the agent`;
   if (phase.kind === 'drained')
     return "it is drained and waiting for the coordinator's final approval";
-  if (phase.kind === 'calledOff') return `its reboot was canceled: ${phase.verdict.whyNot}`;
+  if (phase.kind === 'canceled') return `its reboot was canceled: ${phase.verdict.whyNot}`;
   if (phase.kind === 'granted') return obstacleOf(host)?.why ?? unhealthy;
   if (!('wait' in phase) || phase.wait === undefined) return unhealthy;
   const { what, until } = phase.wait;

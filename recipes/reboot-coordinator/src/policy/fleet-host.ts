@@ -23,7 +23,7 @@ export function availabilityOf(host: FleetHost): Availability {
   const { record, phase, health, alive } = host;
   if (holdsSlot(phase)) return 'failure' in phase ? 'lost' : 'busy';
   if (record.via === 'agent' && (alive === undefined || isUnproven(host))) return 'lost';
-  if (health.kind === 'red') return 'lost';
+  if (health.kind === 'unhealthy') return 'lost';
   return isRerunRequested(health, alive?.session) ? 'asked' : 'up';
 }
 
@@ -32,19 +32,19 @@ export function availabilityOf(host: FleetHost): Availability {
  */
 export function isUnproven({ phase, health, alive }: FleetHost): boolean {
   // 0.1.0 agents report no session and never confirm their health.
-  if (alive?.session === undefined || health.kind === 'red' || holdsSlot(phase)) return false;
+  if (alive?.session === undefined || health.kind === 'unhealthy' || holdsSlot(phase)) return false;
   return health.kind === 'unproven' || health.session !== alive.session;
 }
 
 /** Returns whether the checks of the host pass, but its balancers are not known to send it requests. */
 export function isOutOfRotation({ health }: Pick<FleetHost, 'health'>): boolean {
-  return health.kind === 'red' && health.cause !== 'check';
+  return health.kind === 'unhealthy' && health.cause !== 'check';
 }
 
 /** Returns whether the host has been asked to rerun its checks in this agent session. */
 export function isRerunRequested(health: Health, session: string | undefined): boolean {
-  const proof = soakStateOf(health);
-  return proof.kind === 'asked' && proof.session === session;
+  const soak = soakStateOf(health);
+  return soak.kind === 'asked' && soak.session === session;
 }
 
 /**

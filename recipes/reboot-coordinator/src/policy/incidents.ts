@@ -190,7 +190,7 @@ class RootCauses {
     const host = this.#fleet.hosts.get(id);
     if (host === undefined) return ['down', id];
     const { phase, health, record } = host;
-    const since = 'failure' in phase ? phase.failure.at : health.kind === 'red' && health.since;
+    const since = 'failure' in phase ? phase.failure.at : health.kind === 'unhealthy' && health.since;
     const failures = this.#failures.get(id)?.filter(({ at }) => since && at >= since) ?? [];
     const versions = [...failures, ...('failure' in phase ? [phase.failure] : [])];
     const { version } = versions.find((one) => this.#isBlocked(one.version)) ?? {};

@@ -79,7 +79,7 @@ export function routineUntilOf(
   { health }: FleetHost,
   policy: GroupPolicy | undefined,
 ): number | undefined {
-  if (health.kind !== 'red' || health.cause === 'check' || health.since === undefined)
+  if (health.kind !== 'unhealthy' || health.cause === 'check' || health.since === undefined)
     return undefined;
   return health.since + routineMsMax + (policy?.soakMs ?? policyDefaults.soakMs);
 }
@@ -237,7 +237,7 @@ function healthOf(host: HostView, phase: Phase, now: number): HostProblem | unde
     const cure = 'it will count as up once its checks have passed for the soak period';
     return { kind: 'starting', why: whyUnverified(host, health), cure, needsPerson: false };
   }
-  if (health.kind !== 'red') return undefined;
+  if (health.kind !== 'unhealthy') return undefined;
   const { cause, since, why } = health;
   const isRoutine = cause === 'returning' || now < (host.routineUntil ?? 0);
   const needsPerson = !holdsSlot(phase) && !isRoutine;

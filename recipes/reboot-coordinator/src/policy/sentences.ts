@@ -50,7 +50,7 @@ function whyDown(host: FleetHost): readonly [one: string, several: string] {
   if (record.via === 'agent' && alive === undefined)
     return ['is not responding', 'are not responding'];
   if (isUnproven(host)) return ['has only just started', 'have only just started'];
-  if (health.kind !== 'red') return be('down');
+  if (health.kind !== 'unhealthy') return be('down');
   if (health.cause === 'check') return ['is failing its checks', 'are failing their checks'];
   return be(
     health.cause === 'returning' ? 'still returning to service' : 'not confirmed to be in rotation',

@@ -221,7 +221,7 @@ export class FleetStore {
       const pace = JSON.stringify({ grantedAt: releases.at, releasedAt: this.clock.now() });
       operations.push(op.put(keys.pace(host.group), pace), op.put(keys.fleetPace, pace));
     }
-    if (step.endsOrder === true) operations.push(op.delete(keys.now(host.id)));
+    if (step.endsManualReboot === true) operations.push(op.delete(keys.now(host.id)));
     if (kind !== undefined) {
       const request = requestOf(host.phase);
       // A failed host may be back on its previous version, or may never have left it.

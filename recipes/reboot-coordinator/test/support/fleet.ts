@@ -234,7 +234,7 @@ export class Machine implements Host, ObservedMachine {
   }
 
   /** Makes the checks fail with this reason, or pass again if it is undefined. */
-  turnRed(why: string | undefined): void {
+  failChecks(why: string | undefined): void {
     if (why === this.#red) return;
     this.#red = why;
     this.#changed();

@@ -18,8 +18,8 @@ export function machineEvents(scene: StormScene): StormEvents {
       const startMs = 20_000 + chance.below(200_000);
       machine.habits.comesUp = () => {
         machine.habits.comesUp = () => {};
-        machine.turnRed('it is starting');
-        cluster.clock.after(startMs, () => machine.turnRed(undefined));
+        machine.failChecks('it is starting');
+        cluster.clock.after(startMs, () => machine.failChecks(undefined));
       };
       machine.crash(60_000 + chance.below(60_000));
     },
@@ -39,9 +39,9 @@ export function machineEvents(scene: StormScene): StormEvents {
     },
     'red checks': () => {
       const { machine } = scene;
-      machine.turnRed('it answers 500');
+      machine.failChecks('it answers 500');
       const redMs = 10_000 + chance.below(300_000);
-      cluster.clock.after(redMs, () => machine.turnRed(undefined));
+      cluster.clock.after(redMs, () => machine.failChecks(undefined));
     },
     'a repaired host': () => repair(scene.machine),
     'a hanging drain': () => {
@@ -70,6 +70,6 @@ export function repair(machine: Machine): void {
     reboots: 'does',
     boots: undefined,
   });
-  machine.turnRed(undefined);
+  machine.failChecks(undefined);
   machine.need(undefined);
 }

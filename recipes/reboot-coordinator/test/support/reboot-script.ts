@@ -90,7 +90,7 @@ export class RebootScript {
     resume: (command) => this.#fleet.apply(this.#scope(command), undefined, ++this.#revision),
     order: (command) => {
       const id = command.word('a host');
-      const isForRedHost = this.#host(id).health.kind === 'red';
+      const isForRedHost = this.#host(id).health.kind === 'unhealthy';
       this.#put(this.#keys.now(id), { by: 'ann', reason: 'now', at: this.#now, isForRedHost });
     },
     failure: (command) => {

@@ -34,8 +34,8 @@ export class ConnectionTurns {
   ask(params: WatchTurnParams, caller: Caller): Promise<WatchTurnResult> {
     return this.#service.count('watch.turn', async () => {
       const { key, createRevision, turn } = params;
-      const standing = await this.#ask(key, placeOf(key, turn)(createRevision), caller, true);
-      return { header: this.#service.header(standing.stamp), ...stateOf(standing) };
+      const queuePosition = await this.#ask(key, placeOf(key, turn)(createRevision), caller, true);
+      return { header: this.#service.header(queuePosition.stamp), ...stateOf(queuePosition) };
     });
   }
 
@@ -49,8 +49,8 @@ export class ConnectionTurns {
     const placeAt = placeOf(key, turn);
     const result = await put();
     try {
-      const standing = await this.#ask(key, placeAt(result.header.revision), caller, false);
-      return Object.assign(result, stateOf(standing));
+      const queuePosition = await this.#ask(key, placeAt(result.header.revision), caller, false);
+      return Object.assign(result, stateOf(queuePosition));
     } catch (error) {
       // The put has run, so the call must not fail. The client learns of the error from `watch.turn`.
       if (!(error instanceof TableError)) throw error;
@@ -68,8 +68,8 @@ export class ConnectionTurns {
     caller: Caller,
     linearizable: boolean,
   ): Promise<Stamped<QueuePosition>> {
-    const woken = (revision: number | undefined): void => this.#notify({ key, revision });
-    return this.#turns.ask({ place, caller, linearizable, woken });
+    const onWake = (revision: number | undefined): void => this.#notify({ key, revision });
+    return this.#turns.ask({ place, caller, linearizable, onWake });
   }
 }
 

@@ -45,15 +45,15 @@ export class AuthState implements AuthRecords, AuthView {
     return [...this.roles.keys()].sort();
   }
 
-  rights(name: string): Permissions {
+  permissionsOf(name: string): Permissions {
     const known = this.#permissions.get(name);
     if (known !== undefined) return known;
     const user = this.users.get(name);
     if (user === undefined) return noPermissions;
     const permissions = user.roles.flatMap((role) => this.roles.get(role)?.permissions ?? []);
-    const rights = new Permissions(permissions, user.roles.includes(root));
-    this.#permissions.set(name, rights);
-    return rights;
+    const compiled = new Permissions(permissions, user.roles.includes(root));
+    this.#permissions.set(name, compiled);
+    return compiled;
   }
 }
 

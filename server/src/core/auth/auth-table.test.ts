@@ -163,11 +163,11 @@ describe('roles', () => {
   test("role changes affect their users' permissions, but not an earlier view", () => {
     const rig = new Rig().do(role, user('ada'), grantRole('ada', 'ops'), permit('ops', 'a'));
     const { state } = rig.table;
-    assert.ok(state.rights('ada').permits('read', range('a')));
+    assert.ok(state.permissionsOf('ada').permits('read', range('a')));
     rig.do(revoke('a'));
-    assert.ok(!rig.table.state.rights('ada').permits('read', range('a')));
-    assert.ok(state.rights('ada').permits('read', range('a')));
-    assert.ok(!state.rights('unknown').permits('read', range('a')));
+    assert.ok(!rig.table.state.permissionsOf('ada').permits('read', range('a')));
+    assert.ok(state.permissionsOf('ada').permits('read', range('a')));
+    assert.ok(!state.permissionsOf('unknown').permits('read', range('a')));
   });
 });
 

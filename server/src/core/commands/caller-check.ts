@@ -43,7 +43,7 @@ export function leaseRefusal(
   { command, authInfo }: Envelope,
 ): 'permission_denied' | undefined {
   if (!auth.enabled || authInfo === undefined) return undefined;
-  const permissions = auth.rights(authInfo.user);
+  const permissions = auth.permissionsOf(authInfo.user);
   if (permissions.isRoot) return undefined;
   for (const lease of leasesOf(command)) {
     if (!permissions.mayWriteAll((start) => leases.keyFrom(lease, start))) return 'permission_denied';
@@ -54,7 +54,7 @@ export function leaseRefusal(
 /** Returns whether the user may still read the keys in a recorded reply. */
 export function mayRead(auth: AuthState, { authInfo }: Envelope, reply: Reply): boolean {
   if (!auth.enabled || authInfo === undefined) return true;
-  const permissions = auth.rights(authInfo.user);
+  const permissions = auth.permissionsOf(authInfo.user);
   return pairsIn(reply).every(({ key }) => permissions.permits('read', { key, rangeEnd: noEnd }));
 }
 

@@ -39,7 +39,7 @@ export class EarlyElection {
   }
 
   /** Delays this member's attempt after it has granted a pre-vote to another. */
-  giveWay(): void {
+  backOff(): void {
     if (this.#untilAttempt < 2 * this.#voters) this.#untilAttempt += 2 * this.#voters;
   }
 }

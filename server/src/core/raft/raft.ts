@@ -269,7 +269,7 @@ export class Raft {
    */
   #backOff(to: MemberId): void {
     if (this.#earlyElection === undefined) return;
-    this.#earlyElection.giveWay();
+    this.#earlyElection.backOff();
     if (this.#role.name === 'preCandidate' && to < this.id)
       this.#becomeFollower(this.term, noMember);
   }

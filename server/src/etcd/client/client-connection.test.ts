@@ -270,8 +270,8 @@ async function connectAsking(
   settings: Parameters<typeof settingsFrame>[0] = [],
 ): Promise<{ socket: ScriptedSocket; connection: ClientConnection }> {
   t.mock.timers.enable({ apis: ['setInterval'] });
-  const question = encodeHeaders({ ':method': 'POST', ':path': '/question' });
-  return connect(t, settings, { question });
+  const livenessProbe = encodeHeaders({ ':method': 'POST', ':path': '/question' });
+  return connect(t, settings, { livenessProbe });
 }
 
 test('a silent server is asked, and disconnected if it does not answer', async (t) => {
@@ -280,9 +280,9 @@ test('a silent server is asked, and disconnected if it does not answer', async (
   assert.deepEqual(textOf(await socket.exchange()), []);
   const response = begin(connection, 'a');
   await socket.exchange();
-  const question = ['headers 3', 'data 3 \0\0\0\0\0 end'];
+  const livenessProbe = ['headers 3', 'data 3 \0\0\0\0\0 end'];
   t.mock.timers.tick(500);
-  assert.deepEqual(textOf(await socket.exchange()), question);
+  assert.deepEqual(textOf(await socket.exchange()), livenessProbe);
   // A refusal is an answer.
   await socket.exchange(reset(3, errorCodes.refusedStream));
   t.mock.timers.tick(500);

@@ -64,8 +64,8 @@ export interface ConnectionOptions {
    * The encoded headers of a cheap unary call with an empty request, used as a liveness probe.
    * Without it, a silent server is pinged.
    */
-  readonly question?: Buffer;
-  readonly patience?: TimeoutBackoff;
+  readonly livenessProbe?: Buffer;
+  readonly backoff?: TimeoutBackoff;
 }
 
 /** The client side of an HTTP/2 connection (RFC 9113). */
@@ -109,8 +109,8 @@ export class ClientConnection {
     const {
       clock = new SystemClock(),
       firstId = 1,
-      question,
-      patience = new TimeoutBackoff(1),
+      livenessProbe,
+      backoff = new TimeoutBackoff(1),
     } = options;
     this.clock = clock;
     this.established = new Promise((resolve, reject) => {
@@ -119,7 +119,7 @@ export class ClientConnection {
     });
     // The streams that wait for the connection fail with the same error.
     this.established.catch(() => {});
-    this.#probe = question;
+    this.#probe = livenessProbe;
     this.#socket = socket;
     this.#nextId = firstId;
     this.#writer = new FrameWriter(socket, clock);
@@ -138,7 +138,7 @@ export class ClientConnection {
         giveUp: () => this.close('the server is not responding'),
       },
       clock,
-      patience,
+      backoff,
     );
     let failure: Error | undefined;
     socket.on('data', (chunk: Buffer) => this.#read(chunk));
@@ -161,7 +161,7 @@ export class ClientConnection {
   /**
    * Whether another streaming call can start immediately. True until the server reports its limit.
    */
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     return this.isOpen && (!this.#hasSettings || this.#streamingCalls < this.streamingMax);
   }
 
@@ -225,8 +225,8 @@ export class ClientConnection {
   #sendProbe(): boolean {
     // No probe is needed while the server has yet to send its settings.
     if (!this.#hasSettings) return true;
-    const hasRoom = this.#streams.size < this.#streamsMax && this.#nextId <= windowMax;
-    if (this.#probe !== undefined && hasRoom && !this.#isRetired) {
+    const hasCapacity = this.#streams.size < this.#streamsMax && this.#nextId <= windowMax;
+    if (this.#probe !== undefined && hasCapacity && !this.#isRetired) {
       this.#probeStream?.cancel(new GrpcError(grpcCodes.canceled, 'superseded by a newer request'));
       this.#probeStream = new ClientStream(this.#host, this.#probe, noopListener);
       this.#probeStream.send(withPrefix(new Uint8Array()), true);

@@ -242,7 +242,7 @@ export class EtcdClient {
         await this.#options.checkToken?.(token);
         await connection.established;
         // Other calls may have taken the free streams in the meantime.
-        if (connection.isOpen && !connection.hasRoom) continue;
+        if (connection.isOpen && !connection.hasCapacity) continue;
         const block = headers.encode(method, all);
         const failed = (error: GrpcError): void => void this.#leaveFaulty(connected, error);
         return new EtcdStream(method, connection, { block, answerBytesMax, failed });
@@ -343,15 +343,15 @@ export class EtcdClient {
    */
   #getStreamConnection(): EndpointConnection {
     this.#getConnection();
-    this.checkRoom();
-    return this.#connections.find(({ connection }) => connection.hasRoom) ?? this.#connect();
+    this.checkCapacity();
+    return this.#connections.find(({ connection }) => connection.hasCapacity) ?? this.#connect();
   }
 
   /** @throws GrpcError `resourceExhausted` if the server allows no further streaming call. */
-  checkRoom(): void {
+  checkCapacity(): void {
     const open = this.#connections.map(({ connection }) => connection);
     if (open.length < connectionsMax && open[0]?.streamingMax !== 0) return;
-    if (open.some(({ hasRoom }) => hasRoom)) return;
+    if (open.some(({ hasCapacity }) => hasCapacity)) return;
     const streams = open.reduce((sum, { streamingMax }) => sum + streamingMax, 0);
     const sentence = `cannot open another watch: ${this.endpoint} has reached its concurrent stream limit (connections: ${open.length}, watches: ${streams}); raise the limit (--max-concurrent-streams in etcd)`;
     throw new GrpcError(grpcCodes.resourceExhausted, sentence);
@@ -364,8 +364,8 @@ export class EtcdClient {
     const headers = new CallHeaders(url);
     const connection = new ClientConnection(open(url, tls), {
       clock: this.#clock,
-      question: headers.encode(Health.method.check, {}),
-      patience: this.#backoff,
+      livenessProbe: headers.encode(Health.method.check, {}),
+      backoff: this.#backoff,
     });
     const connected: EndpointConnection = { endpoint: this.endpoint, connection, headers };
     this.#connections.push(connected);

@@ -58,10 +58,10 @@ export class LivenessCheck {
   #unanswered = 0;
   #heardChecks = 0;
 
-  constructor(connection: CheckedConnection, clock: Clock, patience: TimeoutBackoff) {
+  constructor(connection: CheckedConnection, clock: Clock, backoff: TimeoutBackoff) {
     this.#connection = connection;
-    this.#backoff = patience;
-    this.#checksMax = patience.checks;
+    this.#backoff = backoff;
+    this.#checksMax = backoff.checks;
     this.#clock = clock;
     this.#stopTimer = clock.every(checkEveryMs, () => this.#check());
   }

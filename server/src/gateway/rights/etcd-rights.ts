@@ -14,7 +14,7 @@ import type { Upstream } from '../calls.ts';
 import { hasCode, isDenied } from '../errors.ts';
 import { userRange } from '../once/user-keys.ts';
 import { bypassesEtcdAuth, isCheckedByEtcd, type RequiredPermissions, requiredPermissions } from './needs.ts';
-import type { PermissionsProbes } from './rights-probes.ts';
+import type { PermissionProbes } from './rights-probes.ts';
 
 /** Checking a lease reads all its keys, so the result is cached for this long. */
 const leaseCheckMs = 60_000;
@@ -46,10 +46,10 @@ export interface SharedPermissions {
  */
 export class EtcdPermissions {
   readonly #shared: SharedPermissions;
-  readonly #probes: PermissionsProbes;
+  readonly #probes: PermissionProbes;
   readonly #user: UpstreamUser | undefined;
 
-  constructor(shared: SharedPermissions, probes: PermissionsProbes, user: UpstreamUser | undefined) {
+  constructor(shared: SharedPermissions, probes: PermissionProbes, user: UpstreamUser | undefined) {
     this.#shared = shared;
     this.#probes = probes;
     this.#user = user;
@@ -90,7 +90,7 @@ export class EtcdPermissions {
 
   async #requireKeys({ keys }: RequiredPermissions): Promise<void> {
     const sent = keys.map(({ action, range }) => ({ action, range: userRange(range) }));
-    const missing = keys[await this.#probes.firstLacking(sent)];
+    const missing = keys[await this.#probes.firstMissing(sent)];
     if (missing !== undefined) throw keysDenied(missing.action, missing.range);
   }
 

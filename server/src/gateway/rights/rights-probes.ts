@@ -12,7 +12,7 @@ import { probeLease } from '../once/lease-probe.ts';
 import type { KeyPermission } from './needs.ts';
 
 /** Probes a user's permissions with requests that etcd authorizes but that change nothing. */
-export class PermissionsProbes {
+export class PermissionProbes {
   readonly #etcd: Pick<Store, 'run'>;
 
   constructor(etcd: Pick<Store, 'run'>) {
@@ -30,14 +30,14 @@ export class PermissionsProbes {
   }
 
   /** Returns the index of the first permission that the user lacks, or -1. */
-  async firstLacking(permissions: readonly KeyPermission[]): Promise<number> {
+  async firstMissing(permissions: readonly KeyPermission[]): Promise<number> {
     if (permissions.length === 0) return -1;
     if (permissions.length <= limits.txnOperationsMax && (await this.#hasAll(permissions))) return -1;
     if (permissions.length === 1) return 0;
     const half = permissions.length >> 1;
-    const first = await this.firstLacking(permissions.slice(0, half));
+    const first = await this.firstMissing(permissions.slice(0, half));
     if (first >= 0) return first;
-    const second = await this.firstLacking(permissions.slice(half));
+    const second = await this.firstMissing(permissions.slice(half));
     return second < 0 ? -1 : half + second;
   }
 
@@ -73,7 +73,7 @@ export class PermissionsProbes {
       );
     }
     const permissions = keys.map((key) => ({ action, range: { key, rangeEnd: emptyBytes } }));
-    return (await this.firstLacking(permissions)) < 0;
+    return (await this.firstMissing(permissions)) < 0;
   }
 
   async mayUseLease(id: LeaseId): Promise<boolean> {

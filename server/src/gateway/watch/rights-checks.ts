@@ -22,7 +22,7 @@ export type AuthoriseRanges = (
  * Ends the watches whose token the cluster refuses, and those whose user may no longer read their ranges. etcd itself
  * checks both only when a watch is created.
  */
-export class PermissionsChecks {
+export class PermissionChecks {
   readonly #authorise: AuthoriseRanges;
   readonly #refused = new Set<Topic>();
   #isChecking = false;

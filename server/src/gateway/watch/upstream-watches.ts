@@ -17,7 +17,7 @@ import type { UpstreamWatchStream } from './gateway-stream.ts';
 import { GatewayStream, type StreamHost } from './gateway-stream.ts';
 import { LogMemory } from './log-memory.ts';
 import { RevisionBatches } from './revision-batches.ts';
-import { PermissionsChecks } from './rights-checks.ts';
+import { PermissionChecks } from './rights-checks.ts';
 import { Topic, type TopicSetup } from './topic.ts';
 import { WatchCall } from './watch-call.ts';
 
@@ -73,7 +73,7 @@ export class UpstreamWatches {
   readonly #streamHost: StreamHost;
   readonly #stopTicks: Cancel;
   readonly #revision: FreshRevision;
-  readonly #permissions: PermissionsChecks;
+  readonly #permissions: PermissionChecks;
   #watches = 0;
   #latest = 0;
   #notifyAt: number;
@@ -83,7 +83,7 @@ export class UpstreamWatches {
     this.#options = options;
     const { calls, clock, history } = options;
     this.#revision = new FreshRevision(() => options.currentRevision());
-    this.#permissions = new PermissionsChecks((user, ranges) => options.authorise(user, ranges));
+    this.#permissions = new PermissionChecks((user, ranges) => options.authorise(user, ranges));
     const batches = new RevisionBatches();
     this.#queue = new DeliveryQueue(clock, batches);
     const memory = new LogMemory({
@@ -190,7 +190,7 @@ export class UpstreamWatches {
     // The logs of the feeds may belong to an earlier history.
     await this.#options.history.confirm(user);
     const topic = this.#topicOf(request, user);
-    if (topic.feeds.length === 0) this.#options.calls.checkRoom?.();
+    if (topic.feeds.length === 0) this.#options.calls.checkCapacity?.();
     const { startRevision } = request;
     if (startRevision === 0 || startRevision > this.#latest) return;
     if (topic.ranges.length === 0) return;

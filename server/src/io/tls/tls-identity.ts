@@ -109,7 +109,7 @@ export class TlsIdentity {
   }
 
   /** Why clients or peers would reject the current certificate. */
-  get flaws(): readonly CertProblem[] {
+  get certProblems(): readonly CertProblem[] {
     return certProblemsOf(this.#loaded.leaf, this.#options.purpose);
   }
 
@@ -185,7 +185,7 @@ export class TlsIdentity {
    * Returns a problem that only the new certificate has, provided the old one is currently valid.
    */
   #reasonToKeep(next: X509Certificate): CertProblem | undefined {
-    const present = this.flaws.map(({ kind }) => kind);
+    const present = this.certProblems.map(({ kind }) => kind);
     if (present.includes('time')) return undefined;
     return certProblemsOf(next, this.#options.purpose).find(({ kind }) => !present.includes(kind));
   }

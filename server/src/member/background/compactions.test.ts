@@ -20,7 +20,7 @@ function compactsAt({
   };
   const proposedAt: number[] = [];
   const events: unknown = {
-    disk: { roomBytes: diskBytes, isUnknownToLeader, limits: [] },
+    disk: { headroom: diskBytes, isUnknownToLeader, limits: [] },
     quota: { historyBytes: 100, limits: [] },
     machine: () => ({
       store,

@@ -54,7 +54,7 @@ export class Compactions {
    * archive half of that.
    */
   get #headroom(): number {
-    return Math.min(this.#quotaHeadroom, this.#events.disk.roomBytes);
+    return Math.min(this.#quotaHeadroom, this.#events.disk.headroom);
   }
 
   /**
@@ -75,7 +75,7 @@ export class Compactions {
     if (!this.#events.disk.isUnknownToLeader) return false;
     const { store, archive } = this.#events.machine();
     const historyBytes = store.stateBytes - store.liveBytes + archive.bytes;
-    return historyBytes > this.#events.disk.roomBytes / 2;
+    return historyBytes > this.#events.disk.headroom / 2;
   }
 
   tick(): void {
@@ -155,7 +155,7 @@ export class Compactions {
   }
 
   get #shortage(): Shortage {
-    const of = this.#events.disk.roomBytes < this.#quotaHeadroom ? 'disk' : 'quota';
+    const of = this.#events.disk.headroom < this.#quotaHeadroom ? 'disk' : 'quota';
     const memberIds = smallestMajority(this.#events[of].limits).map(({ memberId }) => memberId);
     return { of, memberIds };
   }

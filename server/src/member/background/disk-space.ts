@@ -68,8 +68,8 @@ export class DiskSpace {
     this.#host = host;
     this.#files = files;
     this.#saveSnapshot = saveSnapshot;
-    this.#capacity = host.wal.measureRoom();
-    host.wal.waitsForRoom = () => {
+    this.#capacity = host.wal.measureDisk();
+    host.wal.waitsForSpace = () => {
       this.#measure();
       this.#isLogWaiting = !this.#fitsSegments(segmentsLeft.logWaits) && this.#remedy() !== 'none';
       return this.#isLogWaiting;
@@ -140,7 +140,7 @@ export class DiskSpace {
   }
 
   /** Returns true unless that member may consider its own disk full. */
-  hasRoom(memberId: MemberId): boolean {
+  hasSpace(memberId: MemberId): boolean {
     return this.#liveBytes < clearThreshold * this.#limitOf(memberId);
   }
 
@@ -148,7 +148,7 @@ export class DiskSpace {
    * Bytes that live keys leave free on a majority's disks. History may use half. Infinity if
    * nothing is left, because discarding history doesn't help disks that are full without it.
    */
-  get roomBytes(): number {
+  get headroom(): number {
     const bytes = majorityBytes(this.limits) - this.#liveBytes;
     if (bytes <= 0) return Infinity;
     return Math.max(0, bytes - 2 * this.#host.machine.store.repeatedKeyBytes);
@@ -272,7 +272,7 @@ export class DiskSpace {
   }
 
   #measure(): void {
-    this.#capacity = this.#host.wal.measureRoom();
+    this.#capacity = this.#host.wal.measureDisk();
     this.#measuredAtLogBytes = this.#host.wal.appendedBytes;
     this.#ticksSinceMeasured = 0;
   }

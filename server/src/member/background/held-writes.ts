@@ -4,7 +4,7 @@ const deferredMax = 256;
 
 interface DeferredWrite {
   readonly deadlineTick: number;
-  readonly go: () => void;
+  readonly run: () => void;
   readonly refuse: (error: TableError) => void;
 }
 
@@ -22,12 +22,12 @@ export class DeferredWrites {
   hold<Reply>(deadlineTick: number, write: () => Promise<Reply>): Promise<Reply> {
     return new Promise((resolve, refuse) => {
       if (this.#queue.length >= deferredMax) refuse(busyError());
-      else this.#queue.push({ deadlineTick, go: () => resolve(write()), refuse });
+      else this.#queue.push({ deadlineTick, run: () => resolve(write()), refuse });
     });
   }
 
   release(): void {
-    for (const { go } of this.#queue.splice(0)) go();
+    for (const { run } of this.#queue.splice(0)) run();
   }
 
   expire(tick: number): void {

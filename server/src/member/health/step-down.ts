@@ -61,7 +61,7 @@ export class StepDown {
     const canLead = (id: MemberId): boolean =>
       links.isUp(id) && matchOf(id) >= this.#committed && !machine.alarms.hasFor(id, 'corrupt');
     const all = raft.membership.voters.filter(canLead).sort((a, b) => matchOf(b) - matchOf(a));
-    const withSpace = all.filter((id) => disk.hasRoom(id));
+    const withSpace = all.filter((id) => disk.hasSpace(id));
     return withSpace.length === 0 && isBroken ? all : withSpace;
   }
 

@@ -33,7 +33,7 @@ export class ForeignPeers {
   }
 
   /** Called for each link that was rejected because of an ID mismatch. */
-  met(address: string): void {
+  probe(address: string): void {
     this.#forgetSilent();
     const askedAtMs = this.#ports.clock.monotonicMs();
     const known = this.#byAddress.get(address);
@@ -58,7 +58,7 @@ export class ForeignPeers {
   }
 
   /** Returns the foreign peers that have a leader, and so accept writes that this cluster lacks. */
-  ofOtherStores(): Presence[] {
+  inOtherClusters(): Presence[] {
     this.#forgetSilent();
     return [...this.#byAddress.values()].flatMap(({ answer }) =>
       answer?.stage === 'led' && isOtherStore(answer, this.#host.presence()) ? answer : [],
@@ -70,7 +70,7 @@ export class ForeignPeers {
   }
 
   problems(): string[] {
-    return this.ofOtherStores().map(
+    return this.inOtherClusters().map(
       (other) =>
         `split brain: ${describeMember(other)} is serving a separate cluster; decide which cluster to keep and stop the members of the other`,
     );

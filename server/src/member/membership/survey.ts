@@ -64,7 +64,7 @@ export interface SurveyPlan {
   /** How long to also probe members that dial in; 0 ignores them. */
   readonly listenMs: number;
   /** Returns true if the survey need not wait for further answers. */
-  settles(other: Presence): boolean;
+  isConclusive(other: Presence): boolean;
 }
 
 /**
@@ -127,7 +127,7 @@ export class Survey {
     const cancel = probePresence(this.#ports, address, this.#plan.self, (other) => {
       this.#pending.delete(address);
       if (other !== undefined) this.#responses.set(address, other);
-      if (other !== undefined && this.#plan.settles(other)) this.#finish();
+      if (other !== undefined && this.#plan.isConclusive(other)) this.#finish();
       else if (this.#phase === 'collecting') this.#collect();
     });
     this.#pending.set(address, cancel);

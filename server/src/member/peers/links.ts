@@ -18,11 +18,11 @@ export interface LinksEvents {
   unhealthy(): string | undefined;
   monotonicMs(): number;
   wallMs(): number;
-  timeTold(peer: Peer, wallMs: number): void;
+  timeReported(peer: Peer, wallMs: number): void;
   introduce(): Introduction;
   presence(): Presence;
   /** Called when a link to or from a process with another cluster's data was rejected. */
-  metStranger(address: string): void;
+  foreignPeerSeen(address: string): void;
   members(): MemberTable;
   appliedIndex(): number;
   /** Returns true if the member is still in the Raft configuration, even if it was removed from the member table. */
@@ -157,7 +157,7 @@ export class Links {
       presence: () => this.#events.presence(),
       introduce: () => this.#events.introduce(),
       requestTotals: () => this.requestTotals?.(),
-      timeTold: (peer, wallMs) => this.#events.timeTold(peer, wallMs),
+      timeReported: (peer, wallMs) => this.#events.timeReported(peer, wallMs),
       welcomed: (peer, other) => {
         this.#introductions.set(peer.id, other);
         const problem = this.#problem(other);
@@ -188,7 +188,7 @@ export class Links {
     // The member IDs that an empty founding member derives from its settings may all have been
     // replaced.
     const isOutdated = refusal?.kind === 'member' && this.#events.presence().stage === 'empty';
-    if ((isForeign || isOutdated) && !other.fresh) this.#events.metStranger(address);
+    if ((isForeign || isOutdated) && !other.fresh) this.#events.foreignPeerSeen(address);
   }
 
   #refusalOf(other: Introduction, to: string): Refusal | undefined {

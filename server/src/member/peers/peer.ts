@@ -33,7 +33,7 @@ export interface PeerEvents {
   /** Called when the other member accepted the link. Returns a reason to refuse it, or undefined. */
   welcomed(peer: Peer, other: Introduction): string | undefined;
   refused(peer: Peer, refusal: PeerFrame & { type: 'refusal' }): void;
-  timeTold(peer: Peer, wallMs: number): void;
+  timeReported(peer: Peer, wallMs: number): void;
   up(peer: Peer): void;
   down(peer: Peer): void;
   /** Called when a link has closed before the other member accepted it. */
@@ -160,7 +160,7 @@ export class Peer {
   /** A timestamp delayed in transit would make the peer's clock look slow. */
   #reportTime(wallMs: number | undefined, askedAtMs: number): void {
     if (wallMs !== undefined && this.#events.monotonicMs() - askedAtMs < 2_000)
-      this.#events.timeTold(this, wallMs);
+      this.#events.timeReported(this, wallMs);
   }
 
   /** Dials at the next tick, without the pause after failures. Call it when the peer is known to be running. */

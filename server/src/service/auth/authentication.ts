@@ -167,9 +167,9 @@ export class Authentication implements Authenticator, UserSecrets {
     return { token, expiresInMs: tokens.ttlMs };
   }
 
-  drawSecret(): string {
+  generateSecret(): string {
     if (this.#credentials === undefined) throw withoutCredentials();
-    return this.#credentials.drawSecret();
+    return this.#credentials.generateSecret();
   }
 }
 

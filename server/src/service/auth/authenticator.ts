@@ -23,7 +23,7 @@ export interface UserSecrets {
   /** Returns the hash of a new password. @throws TableError (rejects) `invalid_params`, `too_many_requests`. */
   hash(password: string): Promise<string>;
   /** Returns a new secret for signing the tokens of all members. @throws TableError `invalid_auth_management`. */
-  drawSecret(): string;
+  generateSecret(): string;
 }
 
 /** Identifies callers by token, password or certificate. Their permissions are checked for each request. */

@@ -7,7 +7,7 @@ import { checkedHash } from './password-hash.ts';
 
 /** @throws TableError `invalid_auth_management`. */
 export function withSecret(_request: object, secrets: UserSecrets): RequestOf<'auth.enable'> {
-  return { secret: secrets.drawSecret() };
+  return { secret: secrets.generateSecret() };
 }
 
 /** @throws TableError (rejects) `user_name_empty`, `invalid_params`, `too_many_requests`. */

@@ -1,5 +1,5 @@
 import type { Disk, DiskFile } from '../../ports.ts';
-import { measureRoom } from '../disk-room.ts';
+import { measureDisk } from '../disk-room.ts';
 import { asError } from '../errors.ts';
 import { segmentName } from './segment.ts';
 
@@ -73,7 +73,7 @@ export class SegmentFiller {
   prepare(sequence: number): void {
     if (this.#filling || this.#ready !== undefined || this.#closed) return;
     this.#filling = true;
-    this.#segmentBytes = measureRoom(this.#disk, this.#segmentBytesMax).segmentBytes;
+    this.#segmentBytes = measureDisk(this.#disk, this.#segmentBytesMax).segmentBytes;
     this.#failure = undefined;
     const temporary = segmentName(sequence) + fillerSuffix;
     const create = (error?: Error): void => {

@@ -2,7 +2,7 @@ import { assert } from '../../core/base/assert.ts';
 import type { Entry, HardState } from '../../core/raft/types.ts';
 import { exponentialBuckets, Histogram, type HistogramReading } from '../../metrics/histogram.ts';
 import type { Disk, DiskFile, Done } from '../../ports.ts';
-import { type DiskCapacity, measureRoom } from '../disk-room.ts';
+import { type DiskCapacity, measureDisk } from '../disk-room.ts';
 import { frameBytes } from '../frame.ts';
 import type { StorageIdentity } from '../identity.ts';
 import { Batch, type LogPoint } from './batch.ts';
@@ -104,12 +104,12 @@ export class Wal {
     return (this.#disk.freeBytes?.() ?? Infinity) - this.#filler.segmentBytes;
   }
 
-  measureRoom(): DiskCapacity {
-    return measureRoom(this.#disk, this.#segmentBytes);
+  measureDisk(): DiskCapacity {
+    return measureDisk(this.#disk, this.#segmentBytes);
   }
 
   /** The log starts no new segment while this returns true. {@link resume} makes it check again. */
-  waitsForRoom: () => boolean = () => false;
+  waitsForSpace: () => boolean = () => false;
 
   resume(): void {
     this.#startNext();
@@ -402,7 +402,7 @@ export class Wal {
    * is.
    */
   #startSegment(): boolean {
-    if (this.#closing === undefined && this.waitsForRoom()) return false;
+    if (this.#closing === undefined && this.waitsForSpace()) return false;
     const prepared = this.#filler.take();
     const next = this.#active.sequence + 1;
     if (prepared === undefined) {

@@ -210,7 +210,7 @@ export class MachineScript {
     },
     'may-read': (command) => {
       const user = command.word('a user');
-      const may = this.#machine.auth.state.rights(user).permits('read', rangeOf(command));
+      const may = this.#machine.auth.state.permissionsOf(user).permits('read', rangeOf(command));
       this.#print(may ? 'yes' : 'no');
     },
     /** Restores the state from a snapshot. */

@@ -27,7 +27,7 @@ const socketsMax = 1_000;
 const closeMsMax = 5_000;
 
 interface ProbeSource {
-  readonly askedAt: number;
+  readonly probedAt: number;
   /** The local address that it probes. */
   readonly at: string;
   /** A single connection may just be a port scan. */
@@ -94,8 +94,8 @@ export class AgentCheck {
 
   #forgetSilent(): void {
     const before = this.#now() - probedWithinMs;
-    for (const [address, { askedAt }] of this.#probeSources)
-      if (askedAt < before) this.#probeSources.delete(address);
+    for (const [address, { probedAt }] of this.#probeSources)
+      if (probedAt < before) this.#probeSources.delete(address);
   }
 
   #answer(socket: Socket): void {
@@ -115,7 +115,7 @@ export class AgentCheck {
     const was = this.#probeSources.get(address);
     if (was === undefined && this.#probeSources.size >= addressesMax) return;
     const hasRepeated = was !== undefined;
-    this.#probeSources.set(address, { askedAt: this.#now(), at, hasRepeated, isInformed: true });
+    this.#probeSources.set(address, { probedAt: this.#now(), at, hasRepeated, isInformed: true });
     if (was?.hasRepeated === false) this.#options.onBalancer?.(address);
   }
 }

@@ -40,11 +40,11 @@ export async function awaitRequests(
 /** Returns undefined as soon as only the long-lived requests remain open. */
 export async function whyInUse(
   { list, time, signal }: RequestWatch,
-  endless: ReadonlySet<string>,
+  longLived: ReadonlySet<string>,
 ): Promise<string | undefined> {
   let others: readonly OpenRequest[] = [];
   const isIdle = async (): Promise<boolean> => {
-    others = (await list()).filter(({ id }) => !endless.has(id));
+    others = (await list()).filter(({ id }) => !longLived.has(id));
     return others.length === 0;
   };
   if (await pollUntil(isIdle, { time, withinMs: transientMs, signal })) return undefined;

@@ -173,7 +173,7 @@ export class Haproxy implements Balancer {
    * Returns the requests that a reboot would interrupt. @throws Error if a stats page cannot be
    * read.
    */
-  async openWork(signal: AbortSignal): Promise<OpenRequest[]> {
+  async openRequests(signal: AbortSignal): Promise<OpenRequest[]> {
     const ports = this.#portsOf(this.#last?.view);
     // List the sockets before reading the stats page, so that a connection that closes in between
     // can't mask another.

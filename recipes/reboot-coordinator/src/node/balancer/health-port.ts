@@ -23,7 +23,7 @@ export interface HealthPortOptions {
   /** Checks the service. Must not need the store. */
   readonly checkService: () => Promise<CheckResult>;
   /** Called when health checks start arriving. */
-  readonly onAsked: () => void;
+  readonly onProbed: () => void;
   readonly time: PollClock;
 }
 
@@ -83,14 +83,14 @@ export class HealthPort implements Balancer {
    * unauthenticated.
    */
   async answer(): Promise<{ readonly status: LastAnswer['status']; readonly text: string }> {
-    const { isDrained, time, onAsked } = this.#options;
+    const { isDrained, time, onProbed } = this.#options;
     const isHealthy = !isDrained() && (await this.#cachedCheck()).isGreen;
     // The drain may have begun during the check.
     const text = isDrained() ? 'drained' : isHealthy ? 'serving' : 'the service fails';
     const status = text === 'serving' ? 200 : 503;
     const [was, now] = [this.#recentAnswer(), time.now()];
     this.#answer = { status, firstAt: was?.status === status ? was.firstAt : now, lastAt: now };
-    if (was === undefined) onAsked();
+    if (was === undefined) onProbed();
     return { status, text };
   }
 

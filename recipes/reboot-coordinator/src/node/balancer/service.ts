@@ -56,7 +56,7 @@ export interface Dependencies
 type State =
   | { readonly kind: 'serving' | 'draining' }
   /** `longLived`: the IDs of the requests that outlasted the drain timeout. */
-  | { readonly kind: 'drained'; readonly endless: ReadonlySet<string> };
+  | { readonly kind: 'drained'; readonly longLived: ReadonlySet<string> };
 
 const tcpCheckContext = { env: {}, timeoutMs: 5_000, signal: new AbortController().signal };
 const realDependencies: Dependencies = {
@@ -106,7 +106,7 @@ export class Service {
         ...healthPort,
         checkService: () => firstFailure([healthPort.checkService(), this.#reachability?.check()]),
         isDrained: () => !this.isServing,
-        onAsked: onChange,
+        onProbed: onChange,
         time,
       });
   }
@@ -191,7 +191,7 @@ export class Service {
   async obstacle(signal: AbortSignal): Promise<Obstacle | undefined> {
     const state = this.#state;
     if (state.kind === 'drained') {
-      const why = await this.#whyInUse(state.endless, signal);
+      const why = await this.#whyInUse(state.longLived, signal);
       return why === undefined ? undefined : { cause: 'in-use', why };
     }
     // A repeated drain does its own waiting for the load balancers.
@@ -260,7 +260,7 @@ export class Service {
     const was = this.#state;
     // The drain for a reboot may follow one for an installation, and must not wait for the same
     // streams again.
-    if (was.kind === 'drained' && (await this.#whyInUse(was.endless, signal)) === undefined)
+    if (was.kind === 'drained' && (await this.#whyInUse(was.longLived, signal)) === undefined)
       return done;
     if (was.kind === 'serving')
       await Promise.all([this.#activeInferred?.noteTraffic(signal), this.#reachability?.record()]);
@@ -275,9 +275,9 @@ export class Service {
   /** Returns why the host is not drained. */
   async #awaitRequests(signal: AbortSignal, onWait: OnWait): Promise<string | undefined> {
     const { drainMs: withinMs, log } = this.#options;
-    const endless = await awaitRequests(this.#watch(signal), { withinMs, onWait, log });
-    const why = await this.#whyInUse(endless, signal);
-    if (why === undefined) this.#enter({ kind: 'drained', endless });
+    const longLived = await awaitRequests(this.#watch(signal), { withinMs, onWait, log });
+    const why = await this.#whyInUse(longLived, signal);
+    if (why === undefined) this.#enter({ kind: 'drained', longLived });
     return why;
   }
 
@@ -307,8 +307,8 @@ export class Service {
     return undefined;
   }
 
-  #whyInUse(endless: ReadonlySet<string>, signal: AbortSignal): Promise<string | undefined> {
-    return whyInUse(this.#watch(signal), endless).catch((error: Error) => error.message);
+  #whyInUse(longLived: ReadonlySet<string>, signal: AbortSignal): Promise<string | undefined> {
+    return whyInUse(this.#watch(signal), longLived).catch((error: Error) => error.message);
   }
 
   #watch(signal: AbortSignal): RequestWatch {
@@ -317,7 +317,7 @@ export class Service {
         id,
         what: `connections to port ${port} from ${from}`,
       }));
-    const list = (): Promise<OpenRequest[]> => this.#pages?.haproxy.openWork(signal) ?? ofSockets();
+    const list = (): Promise<OpenRequest[]> => this.#pages?.haproxy.openRequests(signal) ?? ofSockets();
     return { list, time: this.#dependencies.time, signal };
   }
 

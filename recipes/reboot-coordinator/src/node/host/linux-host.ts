@@ -247,7 +247,7 @@ export class LinuxHost implements Host {
       timeoutMs: this.#times.sourceTimeoutMs,
       sources: options.sources,
       trials: this.trialBoot,
-      isRehearsal: this.#isSimulatedBoot,
+      isSimulatedBoot: this.#isSimulatedBoot,
     });
   }
 

@@ -17,7 +17,7 @@ export interface NeedOptions extends Omit<SourceContext, 'signal'> {
   readonly sources: readonly Source[] | undefined;
   readonly trials: GrubTrials | undefined;
   /** Whether the boot ID changes without a reboot of this machine. */
-  readonly isRehearsal: boolean;
+  readonly isSimulatedBoot: boolean;
 }
 
 const mutedSource: Source = { name: debianSource.name, ask: async () => ({ needed: 'no' }) };
@@ -74,8 +74,8 @@ export class RebootNeed {
   }
 
   async kernels(): Promise<Kernels | undefined> {
-    const { root, trials, isRehearsal } = this.#options;
-    const kernels = isRehearsal ? undefined : await readKernels(root);
+    const { root, trials, isSimulatedBoot } = this.#options;
+    const kernels = isSimulatedBoot ? undefined : await readKernels(root);
     return kernels && { ...kernels, next: (await trials?.untried()) ?? kernels.next };
   }
 }

@@ -60,7 +60,7 @@ test('runShell returns only the first and the last 4 KiB of the output', async (
   const line = 'i=0; while [ $i -lt 40000 ]; do echo "line $i" >&2; i=$((i+1)); done; exit 1';
   const both = await runShell(`exec 3>&1; { ${line}; } 2>&1`, patient);
   assert.ok(both.output.startsWith('line 0\nline 1\n') && both.output.length === 4096);
-  assert.ok(both.lastWords.endsWith('line 39999\n') && both.lastWords.length === 4096);
+  assert.ok(both.outputTail.endsWith('line 39999\n') && both.outputTail.length === 4096);
 });
 
 test('failureOf removes control characters from the output', async () => {

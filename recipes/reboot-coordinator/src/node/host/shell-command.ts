@@ -31,7 +31,7 @@ export interface CommandResult {
   /** The last 4 KiB of standard error. */
   readonly errors: string;
   /** The last 4 KiB of standard error or, if that is empty, of standard output. */
-  readonly lastWords: string;
+  readonly outputTail: string;
 }
 
 const graceMsDefault = 5_000;
@@ -58,7 +58,7 @@ export async function runProgram(
       how: 'aborted',
       output: '',
       errors: '',
-      lastWords: '',
+      outputTail: '',
     };
   const group = new ProcessGroup(words, { env, stdio: ['ignore', 'pipe', 'pipe'] });
   const { child, exited } = group;
@@ -79,8 +79,8 @@ export async function runProgram(
       typeof first === 'string'
         ? ({ kind: 'stopped', code: undefined, how: first } as const)
         : endOf(words[0] ?? '', first);
-    const lastWords = errors.tail.trim() === '' ? output.tail : errors.tail;
-    return { ...end, output: output.head, errors: errors.tail, lastWords };
+    const outputTail = errors.tail.trim() === '' ? output.tail : errors.tail;
+    return { ...end, output: output.head, errors: errors.tail, outputTail };
   } finally {
     stopping.clear();
     release();
@@ -90,8 +90,8 @@ export async function runProgram(
 }
 
 /** Returns the reason of a failure on one line: how the command ended, and its last output. */
-export function failureOf({ how, lastWords }: CommandResult): string {
-  const lastOutput = oneLine(lastWords, 500);
+export function failureOf({ how, outputTail }: CommandResult): string {
+  const lastOutput = oneLine(outputTail, 500);
   return lastOutput === '' ? how : `${how}: ${lastOutput}`;
 }
 

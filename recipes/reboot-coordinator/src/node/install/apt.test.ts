@@ -210,9 +210,9 @@ test(
 test('an installation succeeds only if dpkg has the listed versions afterward', async (t) => {
   const root = new FakeRoot(t);
   root.program('dpkg', '');
-  const end = { code: 0, lastWords: 'done', startedAt: 0 };
+  const end = { code: 0, outputTail: 'done', startedAt: 0 };
   const resultOf = (missing: string[] | undefined) =>
-    apt(root.env, root.path).resultOf(end, { missing, stopped: ['bad=2'] }, t.signal);
+    apt(root.env, root.path).resultOf(end, { missing, blockedPackages: ['bad=2'] }, t.signal);
   assert.deepEqual(await resultOf([]), { isDone: true });
   assert.deepEqual(await resultOf(['bad=2']), { isDone: true });
   assert.match(JSON.stringify(await resultOf(['lib=2'])), /false.*did not install lib=2/);

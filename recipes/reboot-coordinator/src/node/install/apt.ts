@@ -73,19 +73,19 @@ export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
   };
 
   /** The blacklist takes only names, so a package goes on it once a dry run has chosen its blocked version. */
-  const list = async (stopped: readonly string[], signal: AbortSignal): Promise<PendingUpdates> => {
+  const list = async (blockedPackages: readonly string[], signal: AbortSignal): Promise<PendingUpdates> => {
     const skipped: string[] = [];
     const unrestricted = await dryRun(skipped, signal);
     let plan = unrestricted;
     const blockedIn = ({ upgrades, additions }: DryRun): string[] =>
-      [...upgrades, ...additions].filter((one) => stopped.includes(one));
+      [...upgrades, ...additions].filter((one) => blockedPackages.includes(one));
     while (blockedIn(plan).some((one) => !skipped.includes(one))) {
       skipped.push(...blockedIn(plan).filter((one) => !skipped.includes(one)));
       plan = await dryRun(skipped, signal);
     }
     await save(skippedFile, [...skipped, ...plan.prompting].join('\n'));
     const kept = plan.kept.filter((name) => !skipped.map(packageName).includes(name));
-    const heldBack = heldBackText(kept, skipped, stopped);
+    const heldBack = heldBackText(kept, skipped, blockedPackages);
     // An update that is kept back only because it depends on a blocked one needs no operator.
     const isOnlyBlocked = skipped.length > 0 && unrestricted.kept.length === 0;
     return {
@@ -103,29 +103,29 @@ export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
       return end.code === 0 ? undefined : `apt-get update: ${failureOf(end)}`;
     },
     changedAt: async () => Math.max(...(await Promise.all(inputs.map(changedAt)))),
-    list: (stopped, signal) =>
-      list(stopped, signal).catch((error: Error) => ({ packages: [], fault: error.message })),
-    async installation(packages, stopped) {
+    list: (blockedPackages, signal) =>
+      list(blockedPackages, signal).catch((error: Error) => ({ packages: [], fault: error.message })),
+    async installation(packages, blockedPackages) {
       // A restarted agent cannot repeat the dry run while dpkg is running or has been interrupted.
       const text = await readSmallFile(join(folder, skippedFile), listBytesMax);
       const skipped = [
         ...(text?.match(/\S+/g) ?? []),
-        ...packages.filter((one) => stopped.includes(one)),
+        ...packages.filter((one) => blockedPackages.includes(one)),
       ];
       const more = skipped.length > 0 && {
         APT_CONFIG: await save('apt.conf', settingsFor(skipped, given.APT_CONFIG)),
       };
       return { words: ['sh', '-c', installScript], env: { ...nonInteractiveEnv, ...more } };
     },
-    async resultOf(end, { missing, stopped }, signal) {
+    async resultOf(end, { missing, blockedPackages }, signal) {
       const hasBegun = (await changedAt(database)) >= end.startedAt;
       const audit = await run('dpkg --audit', signal);
       const isConsistent = audit.code === 0 && audit.output.trim() === '';
       // The program also exits with 1 for packages that it keeps back, and with 0 if its settings say "not now".
-      const left = missing?.filter((one) => !stopped.includes(one));
+      const left = missing?.filter((one) => !blockedPackages.includes(one));
       // Even a dry run would repair half-installed packages.
       if (hasBegun && isConsistent && left?.length === 0) {
-        if (end.code === 0 || (await this.list(stopped, signal)).heldBack !== undefined)
+        if (end.code === 0 || (await this.list(blockedPackages, signal)).heldBack !== undefined)
           return { isDone: true };
       }
       const what = end.code === 0 && left?.length ? ` did not install ${namesText(left)}` : '';
@@ -154,7 +154,7 @@ function changedAt(path: string): Promise<number> {
 function heldBackText(
   kept: readonly string[],
   skipped: readonly string[],
-  stopped: readonly string[],
+  blockedPackages: readonly string[],
 ): string | undefined {
   const ofKept = `unattended-upgrade is holding back ${namesText(kept)}`;
   if (skipped.length > 0) {
@@ -164,7 +164,7 @@ function heldBackText(
   }
   if (kept.length === 0) return undefined;
   // A dry run reports no version for a package that it keeps back.
-  const blocked = stopped.filter((one) => kept.includes(packageName(one)));
+  const blocked = blockedPackages.filter((one) => kept.includes(packageName(one)));
   const warning = blocked.length === 0 ? '' : `, but not to the blocked ${namesText(blocked)}`;
   return `${ofKept}; upgrade manually${warning}`;
 }

@@ -29,7 +29,7 @@ export interface JobResult {
   /** Undefined if the job was killed. */
   readonly code: number | undefined;
   /** The end of its output, and the path of the full log. */
-  readonly lastWords: string;
+  readonly outputTail: string;
   /** When the job first started, even if a power failure has interrupted it since. */
   readonly startedAt: number;
 }
@@ -80,7 +80,7 @@ export class DetachedJob {
     const startedAt = own?.startedAt ?? Date.now();
     if (!hasRun) await this.#start({ name, bootId, startedAt }, job);
     if (!(await this.#awaitExit(signal))) return undefined;
-    return { code: await this.#readNumber('code'), lastWords: await this.#outputTail(), startedAt };
+    return { code: await this.#readNumber('code'), outputTail: await this.#outputTail(), startedAt };
   }
 
   async isRunning(): Promise<boolean> {

@@ -116,7 +116,7 @@ test('the installer waits until others have left the package manager alone, but 
     job: {
       async run() {
         changedAt = Date.now() - 1;
-        return { code: 0, lastWords: '', startedAt: 0 };
+        return { code: 0, outputTail: '', startedAt: 0 };
       },
       isRunning: async () => false,
     },

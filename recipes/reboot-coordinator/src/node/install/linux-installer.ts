@@ -94,12 +94,12 @@ export class LinuxInstaller implements Installer {
       this.#refreshAt = now() + (fault === undefined ? refreshEveryMs : retryMs);
       this.#listed = undefined;
     }
-    const stopped = this.#blocked;
-    const stamp = `${await system.changedAt()} ${stopped.toSorted()}`;
+    const blockedPackages = this.#blocked;
+    const stamp = `${await system.changedAt()} ${blockedPackages.toSorted()}`;
     const listed =
       this.#listed?.stamp === stamp && !isDecisive
         ? this.#listed
-        : { stamp, pending: await system.list(stopped, signal) };
+        : { stamp, pending: await system.list(blockedPackages, signal) };
     this.#listed = signal.aborted ? undefined : listed;
     const { pending } = listed;
     if (pending.fault !== undefined) this.#refreshAt = Math.min(this.#refreshAt, now() + retryMs);
@@ -121,8 +121,8 @@ export class LinuxInstaller implements Installer {
     const { system, job, versions, env, restartsServices } = this.#options;
     this.#listed = undefined;
     try {
-      const stopped = this.#blocked;
-      const { words, env: own } = await system.installation(packages, stopped);
+      const blockedPackages = this.#blocked;
+      const { words, env: own } = await system.installation(packages, blockedPackages);
       // The restart is part of the job, because it may kill the agent.
       const afterSuccess = (await restartsServices?.()) ? restartServices : undefined;
       const program = { words, env: { ...env, ...own }, afterSuccess };
@@ -132,7 +132,7 @@ export class LinuxInstaller implements Installer {
       this.#ownChangeAt = await system.changedAt();
       await versions.note(packages, signal);
       const missing = await versions.missingAmong(packages, signal);
-      return await system.resultOf(end, { missing, stopped }, signal);
+      return await system.resultOf(end, { missing, blockedPackages }, signal);
     } catch (error) {
       return { isDone: false, why: (error as Error).message, hasBegun: false };
     }

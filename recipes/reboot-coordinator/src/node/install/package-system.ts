@@ -5,7 +5,7 @@ import type { Job, JobResult } from './detached-job.ts';
 export interface InstallOutcome {
   /** The requested packages of which the host still has an older version; undefined if unknown. */
   readonly missing: readonly string[] | undefined;
-  readonly stopped: readonly string[];
+  readonly blockedPackages: readonly string[];
 }
 
 /** The part of an installer that differs between systems. */
@@ -15,12 +15,12 @@ export interface PackageSystem {
   /** Returns when the files behind `list` last changed, in milliseconds since 1970; 0 if unknown. */
   changedAt(): Promise<number>;
   /** Downloads the updates, skipping the blocked packages (given as `name=version`) if possible. */
-  list(stopped: readonly string[], signal: AbortSignal): Promise<PendingUpdates>;
+  list(blockedPackages: readonly string[], signal: AbortSignal): Promise<PendingUpdates>;
   /**
    * Returns the program that installs the listed packages, and its extra environment variables.
    * @throws Error
    */
-  installation(packages: readonly string[], stopped: readonly string[]): Promise<Job>;
+  installation(packages: readonly string[], blockedPackages: readonly string[]): Promise<Job>;
   resultOf(end: JobResult, outcome: InstallOutcome, signal: AbortSignal): Promise<InstallResult>;
 }
 
@@ -33,6 +33,6 @@ export function packageName(one: string): string {
   return one.replace(/=.*/s, '');
 }
 
-export function endText({ code, lastWords }: JobResult): string {
-  return `${code === undefined ? 'it was killed' : `exit code ${code}`}: ${lastWords}`;
+export function endText({ code, outputTail }: JobResult): string {
+  return `${code === undefined ? 'it was killed' : `exit code ${code}`}: ${outputTail}`;
 }

@@ -59,13 +59,13 @@ export function fleetLockHandler(
   const { requestsMax = 5_000, onAnswer, onTrouble, basePath = '' } = options;
   let inProgress = 0;
   return (request, response) => {
-    const verb = endpointIn(request.url ?? '', basePath);
+    const endpoint = endpointIn(request.url ?? '', basePath);
     const gone = new AbortController();
     response.once('close', () => gone.abort());
     const end = (answer: FleetLockAnswer): void => {
       if (gone.signal.aborted) return;
       onAnswer?.({
-        call: verb ?? 'other',
+        call: endpoint ?? 'other',
         status: answer.status,
         kind: answer.status === 200 ? 'ok' : answer.kind,
       });
@@ -80,7 +80,7 @@ export function fleetLockHandler(
       return;
     }
     inProgress++;
-    respond(fleetLock, { request, verb, gone: gone.signal, options })
+    respond(fleetLock, { request, endpoint, gone: gone.signal, options })
       .catch((error: unknown): FleetLockAnswer => {
         onTrouble?.(error instanceof Error ? (error.stack ?? error.message) : String(error));
         return {
@@ -99,14 +99,14 @@ export function fleetLockHandler(
 
 interface CallContext {
   readonly request: IncomingMessage;
-  readonly verb: FleetLockEndpoint | undefined;
+  readonly endpoint: FleetLockEndpoint | undefined;
   readonly gone: AbortSignal;
   readonly options: FleetLockHandlerOptions;
 }
 
 async function respond(fleetLock: FleetLock, context: CallContext): Promise<FleetLockAnswer> {
-  const { request, verb, gone, options } = context;
-  if (verb === undefined) {
+  const { request, endpoint, gone, options } = context;
+  if (endpoint === undefined) {
     const value =
       "unknown path; use /v1/pre-reboot or /v1/steady-state under this server's base path";
     return { status: 404, kind: 'not_found', value };
@@ -132,7 +132,7 @@ async function respond(fleetLock: FleetLock, context: CallContext): Promise<Flee
   const params = paramsIn(body.value);
   if ('refusal' in params) return params.refusal;
   const { id, group } = params.value;
-  const answer = await fleetLock[verb === 'pre-reboot' ? 'preReboot' : 'steadyState']({
+  const answer = await fleetLock[endpoint === 'pre-reboot' ? 'preReboot' : 'steadyState']({
     id,
     group,
     signal: new LinkedController(gone, options.signal).signal,

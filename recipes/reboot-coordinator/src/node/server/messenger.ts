@@ -36,7 +36,7 @@ interface LastContact {
    * How many `staggerMs` intervals this process waits, based on its position among the coordinator
    * candidates.
    */
-  readonly turn: number;
+  readonly rank: number;
   /** Identifies the coordinator's term, and with it the next outage. */
   readonly term: string;
 }
@@ -105,7 +105,7 @@ export class Messenger {
       const place = candidates.findIndex(({ identity }) => identity === this.#options.identity);
       this.#contact = {
         at: client.clock.now(),
-        turn: Math.max(0, place - 1),
+        rank: Math.max(0, place - 1),
         term: String(candidates[0]?.token ?? 0),
       };
       return undefined;
@@ -161,7 +161,7 @@ export class Messenger {
     const contact = this.#contact;
     if (contact === undefined) return;
     const { clock } = this.#client;
-    if (clock.now() < contact.at + outageMs + contact.turn * staggerMs) return;
+    if (clock.now() < contact.at + outageMs + contact.rank * staggerMs) return;
     const { fleet, identity } = this.#options;
     const minutes = Math.round((clock.now() - contact.at) / 60_000);
     const reason = `the store has been unavailable to ${identity || 'a coordinator'} for ${minutes} min: ${fault}`;

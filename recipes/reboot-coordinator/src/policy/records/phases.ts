@@ -8,7 +8,7 @@ import type { Failure, Grant, HostRecord, HostState, RebootRequest, Verdict } fr
  * Whether the host itself detected that it needs a reboot (`source`), or only an operator requested
  * one.
  */
-export type Origin = 'source' | 'order';
+export type Origin = 'source' | 'operator';
 
 export interface Request extends Omit<RebootRequest, 'isOfSource'> {
   readonly origin: Origin;
@@ -33,10 +33,10 @@ export type SlotStep =
   | { readonly kind: 'granted' }
   | { readonly kind: 'draining'; readonly wait: Grant['wait'] }
   /** The host may no longer reboot, so its drain must stop waiting. */
-  | { readonly kind: 'calledOff'; readonly verdict: Verdict }
+  | { readonly kind: 'canceled'; readonly verdict: Verdict }
   /** The host is waiting for the coordinator's recheck. */
   | { readonly kind: 'drained'; readonly drain: Drain }
-  | { readonly kind: 'judged'; readonly drain: Drain; readonly verdict: Verdict }
+  | { readonly kind: 'rechecked'; readonly drain: Drain; readonly verdict: Verdict }
   | { readonly kind: 'installing' }
   /**
    * The installation requires a reboot. The host drains again, then goes through `drained` and
@@ -67,7 +67,7 @@ export type Phase = (SlotlessPhase & { readonly since: number }) | SlotPhase;
 export type SoakState =
   | { readonly kind: 'unproven' }
   /** The checks have passed for the soak period. */
-  | { readonly kind: 'green'; readonly session: string }
+  | { readonly kind: 'healthy'; readonly session: string }
   /** A decision is waiting for the agent to rerun the checks. */
   | { readonly kind: 'asked'; readonly session: string };
 
@@ -80,10 +80,10 @@ export interface HealthFailure {
 export type Health =
   | SoakState
   | (HealthFailure & {
-      readonly kind: 'red';
+      readonly kind: 'unhealthy';
       /** Unknown for agents before 1.1, and for checks that ran during a slot. */
       readonly since: number | undefined;
-      readonly proof: SoakState;
+      readonly soak: SoakState;
     });
 
 export type PhaseField = 'state' | 'since' | 'request' | 'grant' | 'overdueIn' | 'failure';
@@ -122,9 +122,9 @@ export function failureOf(phase: Phase): Failure | undefined {
 /** Returns a phase's state name, as used in records, the CLI and metrics. */
 export function stateOf({ kind }: Pick<Phase, 'kind'>): HostState {
   switch (kind) {
-    case 'calledOff':
+    case 'canceled':
     case 'drained':
-    case 'judged':
+    case 'rechecked':
     case 'installing':
     case 'installed':
       return 'draining';
@@ -143,9 +143,9 @@ export function isPastReboot(phase: Phase): boolean {
 }
 
 export function soakStateOf(health: Health): SoakState {
-  return health.kind === 'red' ? health.proof : health;
+  return health.kind === 'unhealthy' ? health.soak : health;
 }
 
 export function healthFailureOf(health: Health): HealthFailure | undefined {
-  return health.kind === 'red' ? health : undefined;
+  return health.kind === 'unhealthy' ? health : undefined;
 }

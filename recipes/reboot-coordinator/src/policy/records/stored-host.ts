@@ -68,8 +68,8 @@ function decodeStep(record: StoredPhase, grant: Grant): SlotStep {
     case 'draining':
       if (isInstalling === true) return { kind: 'installing' };
       if (drain === undefined)
-        return verdict ? { kind: 'calledOff', verdict } : drainPhaseOf(grant, wait);
-      return verdict ? { kind: 'judged', drain, verdict } : { kind: 'drained', drain };
+        return verdict ? { kind: 'canceled', verdict } : drainPhaseOf(grant, wait);
+      return verdict ? { kind: 'rechecked', drain, verdict } : { kind: 'drained', drain };
     case 'overdue':
       return { kind: state, step: decodeOverdue(record, grant), failure: decodeFailure(record) };
     case 'failed':
@@ -108,11 +108,11 @@ function encodeGrant(phase: SlotPhase): Grant {
     case 'draining':
     case 'installed':
       return { ...phase.slot, wait: phase.wait };
-    case 'calledOff':
+    case 'canceled':
       return { ...phase.slot, verdict: phase.verdict };
     case 'drained':
       return { ...phase.slot, drained: phase.drain };
-    case 'judged':
+    case 'rechecked':
       return { ...phase.slot, drained: phase.drain, verdict: phase.verdict };
     case 'installing':
       return { ...phase.slot, isInstalling: true };
@@ -137,7 +137,7 @@ function decodeRequest({ request, since }: StoredPhase): Request {
     isAsking: false,
   };
   const isManual = rest.reason.startsWith(manualPrefix) && isOfSource !== true;
-  return { ...rest, origin: isManual ? 'order' : 'source' };
+  return { ...rest, origin: isManual ? 'operator' : 'source' };
 }
 
 function encodeRequest({ origin, ...request }: Request): RebootRequest {
@@ -147,10 +147,10 @@ function encodeRequest({ origin, ...request }: Request): RebootRequest {
 
 export function decodeHealth(record: StoredHealth): Health {
   const { unfit: why, unfitSince: since, unfitCause } = record;
-  const proof = decodeSoakState(record);
+  const soak = decodeSoakState(record);
   return why === undefined
-    ? proof
-    : { kind: 'red', cause: unfitCause ?? 'check', why, since, proof };
+    ? soak
+    : { kind: 'unhealthy', cause: unfitCause ?? 'check', why, since, soak };
 }
 
 /**
@@ -158,18 +158,18 @@ export function decodeHealth(record: StoredHealth): Health {
  * `askedIn`.
  */
 function decodeSoakState({ provenIn, askedIn }: StoredHealth): SoakState {
-  if (provenIn !== undefined) return { kind: 'green', session: provenIn };
+  if (provenIn !== undefined) return { kind: 'healthy', session: provenIn };
   return askedIn === undefined ? { kind: 'unproven' } : { kind: 'asked', session: askedIn };
 }
 
 function encodeHealth(health: Health): StoredHealth {
-  const proof = soakStateOf(health);
-  const unhealthy = health.kind === 'red' ? health : undefined;
+  const soak = soakStateOf(health);
+  const unhealthy = health.kind === 'unhealthy' ? health : undefined;
   return {
     unfit: unhealthy?.why,
     unfitSince: unhealthy?.since,
     unfitCause: unhealthy?.cause === 'check' ? undefined : unhealthy?.cause,
-    provenIn: proof.kind === 'green' ? proof.session : undefined,
-    askedIn: proof.kind === 'asked' ? proof.session : undefined,
+    provenIn: soak.kind === 'healthy' ? soak.session : undefined,
+    askedIn: soak.kind === 'asked' ? soak.session : undefined,
   };
 }

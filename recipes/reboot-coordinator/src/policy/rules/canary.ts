@@ -38,7 +38,7 @@ export function canaryWaitReason(given: HostContext): Block | undefined {
   if (target !== undefined && target !== host.record.version)
     return cached(`version ${target}`, () => ({ block: versionWaitReason(what, target) })).block;
   if (target === undefined && canary !== group.name) return unknownTarget(canary);
-  if (origin === 'order' || host.ordered !== undefined) return undefined;
+  if (origin === 'operator' || host.ordered !== undefined) return undefined;
   const { coversUntil = Number.NEGATIVE_INFINITY, block } = cached('unnamed', () =>
     unnamedResult(what),
   );
@@ -192,7 +192,7 @@ function waitForCanary(first: FleetHost | undefined, update: string): Block | un
 
 function canaryDownReason(host: FleetHost): Block {
   const { health, phase, record } = host;
-  const why = health.kind === 'red' && !holdsSlot(phase) ? ` (${health.why})` : '';
+  const why = health.kind === 'unhealthy' && !holdsSlot(phase) ? ` (${health.why})` : '';
   const message = `in group ${record.group}, canary ${downSentence([host])}${why}`;
   // A host that has left is removed automatically.
   if (hasLeft(host)) return { kind: 'canary', message };

@@ -240,7 +240,7 @@ export function reasonsIn(fleet: Fleet, group: FleetGroup, what: Circumstances):
       if (host.phase.kind !== 'waiting') return [];
       const ignored = ignoredBy(host);
       // An unhealthy host doesn't count against itself.
-      const known = host.health.kind === 'red' ? undefined : shared;
+      const known = host.health.kind === 'unhealthy' ? undefined : shared;
       const blocks = waitReasonsOf(
         { ...what, fleet, group, host, ignored, canaryResults },
         'grant',

@@ -124,7 +124,7 @@ export function soakingText(policy: GroupPolicy | undefined): string {
 
 /** Someone may be working on an unhealthy host, so it reboots only at an operator's request. */
 export function unhealthy({ host: { health, ordered, record } }: HostOnlyContext): Block | undefined {
-  if (health.kind !== 'red' || ordered !== undefined) return undefined;
+  if (health.kind !== 'unhealthy' || ordered !== undefined) return undefined;
   if (health.cause === 'returning') return { kind: 'later', message: health.why };
   if (health.cause === 'balancer') return lastingReason('red', health.why);
   const remedy = `fix the host, or if a reboot would fix it, run: lockstep reboot now ${hostWord(record)}`;
@@ -192,7 +192,7 @@ export function lastOfGroup({ group, host, now }: HostContext): Block | undefine
   for (const other of group.hosts.values()) {
     const { phase } = other;
     if (phase.kind !== 'waiting' || phase.request.isLast === true || !isConnected(other)) continue;
-    const needsOperator = other.paused !== undefined || other.health.kind === 'red';
+    const needsOperator = other.paused !== undefined || other.health.kind === 'unhealthy';
     if (needsOperator || isQuarantined(other.record, group.policy?.bootsMax)) continue;
     return behind(other, 'is still waiting');
   }

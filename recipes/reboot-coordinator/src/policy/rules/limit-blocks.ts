@@ -50,7 +50,7 @@ export function budgetsOf(fleet: FleetState, { group, zone }: HostRecord): SlotB
  * hosts that are down only if an operator requested its reboot while it was unhealthy.
  */
 export function ignoredBy({ record, phase, health, ordered }: FleetHost): IgnoredHosts {
-  const isUnhealthy = holdsSlot(phase) ? phase.slot.wasRed === true : health.kind === 'red';
+  const isUnhealthy = holdsSlot(phase) ? phase.slot.wasRed === true : health.kind === 'unhealthy';
   return { ids: [record.id], allDown: isUnhealthy && ordered?.isForRedHost === true };
 }
 

@@ -110,7 +110,7 @@ export function newlyUnhealthy(fleet: Fleet, { phase }: FleetHost): FleetHost[] 
     .entries('lost')
     .flatMap(([id]) => fleet.hosts.get(id) ?? [])
     .filter((other) => other.alive !== undefined && !holdsSlot(other.phase))
-    .filter(({ health }) => health.kind === 'red' && (health.since ?? grantedAt) >= grantedAt)
+    .filter(({ health }) => health.kind === 'unhealthy' && (health.since ?? grantedAt) >= grantedAt)
     .slice(0, unhealthyMax);
 }
 
@@ -129,5 +129,5 @@ function groupText({ record }: FleetHost): string {
 
 /** Agents before 1.1 don't respond while unhealthy, and don't record `since` either. */
 function isRerunPending({ health, alive }: FleetHost): boolean {
-  return health.kind === 'red' && health.since !== undefined && isRerunRequested(health, alive?.session);
+  return health.kind === 'unhealthy' && health.since !== undefined && isRerunRequested(health, alive?.session);
 }

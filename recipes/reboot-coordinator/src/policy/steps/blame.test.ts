@@ -11,7 +11,7 @@ const idle = {
   version: 'v2',
   earlier: [{ version: 'v1', ms: 0 }],
   phase: { kind: 'done', since: 0 },
-  health: { kind: 'green', session: 's' },
+  health: { kind: 'healthy', session: 's' },
 };
 const afterKernel = { ...idle, updatedAt: at - dayMs, kernelChangedAt: at - dayMs };
 const afterLibc = { ...afterKernel, kernelChangedAt: at - 3 * dayMs };
@@ -42,7 +42,7 @@ const cases = [
   ],
   [
     'a failure after a requested reboot',
-    verifying({ version: 'v2' }, 'order'),
+    verifying({ version: 'v2' }, 'operator'),
     failed,
     'the group',
     true,

@@ -97,13 +97,13 @@ export function applyCanaryCheck(host: RegisteredHost, check: CanaryCheck): Step
   const redSince = trying?.redSince;
   if (fault === undefined) {
     if (redSince !== undefined) return { host: withFailingSince(host, undefined) };
-    const isHealthy = health.kind === 'green' && health.session === session;
+    const isHealthy = health.kind === 'healthy' && health.session === session;
     const isOver = trying ? at >= healthySinceUpdate(host) + trying.forMs : services !== undefined;
     if (!isHealthy || !isOver) return undefined;
     return { host: { ...host, trying: undefined, services: undefined } };
   }
   // A single failed check doesn't make the host unhealthy.
-  if (health.kind !== 'red' || trying === undefined) return undefined;
+  if (health.kind !== 'unhealthy' || trying === undefined) return undefined;
   if (redSince === undefined) return { host: withFailingSince(host, at) };
   if (at < redSince + verifyWithinMs) return undefined;
   const reason = `its checks kept failing during its canary period: ${fault}`;

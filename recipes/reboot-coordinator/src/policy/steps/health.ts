@@ -26,7 +26,7 @@ export interface CheckRun {
    * Whether the checks were passing until shortly before this session, in which case the healthy
    * time keeps accumulating.
    */
-  readonly wasGreen?: boolean | undefined;
+  readonly wasHealthy?: boolean | undefined;
 }
 
 /**
@@ -37,16 +37,16 @@ export interface CheckRun {
 export function recordHealth(
   host: RegisteredHost,
   found: HealthFailure | undefined,
-  { session, at, wasGreen = false }: CheckRun,
+  { session, at, wasHealthy = false }: CheckRun,
 ): Step {
   const { health } = host;
   if (found === undefined) {
-    const isUnbroken = 'session' in health && (health.session === session || wasGreen);
+    const isUnbroken = 'session' in health && (health.session === session || wasHealthy);
     const next =
       isUnbroken || isClockPaused(host) ? withClockResumed(host, at) : withClockRestarted(host, at);
-    return { host: { ...next, health: { kind: 'green', session } } };
+    return { host: { ...next, health: { kind: 'healthy', session } } };
   }
-  const since = (health.kind === 'red' ? health.since : undefined) ?? at;
+  const since = (health.kind === 'unhealthy' ? health.since : undefined) ?? at;
   // An outage that starts at the load balancer is routine work, even if the service restarts during it.
   const isRoutine = isClockPaused(host) || (found.cause !== 'check' && 'session' in health);
   const next = isRoutine ? withClockPaused(host, at) : withHealthyTimeReset(host, at);
@@ -55,8 +55,8 @@ export function recordHealth(
 
 /** Records why a host with a slot isn't serving. Pass undefined if it is. */
 export function recordCheck(host: RegisteredHost, found: HealthFailure | undefined): Step {
-  const proof = soakStateOf(host.health);
-  return { host: { ...host, health: found === undefined ? proof : unhealthy(found, undefined, proof) } };
+  const soak = soakStateOf(host.health);
+  return { host: { ...host, health: found === undefined ? soak : unhealthy(found, undefined, soak) } };
 }
 
 /** Like {@link recordCheck}, but a failure is blamed on the update. */
@@ -65,19 +65,19 @@ export function recordUpdateCheck(host: RegisteredHost, found: HealthFailure | u
   return recordCheck(withFailingSince(host, failingSince), found);
 }
 
-function unhealthy({ cause, why }: HealthFailure, since: number | undefined, proof: SoakState): Health {
-  return { kind: 'red', cause, why: why.slice(0, 500) || 'red', since, proof };
+function unhealthy({ cause, why }: HealthFailure, since: number | undefined, soak: SoakState): Health {
+  return { kind: 'unhealthy', cause, why: why.slice(0, 500) || 'red', since, soak };
 }
 
 /** Returns the host's soak state, dropping any pending rerun request. */
 export function withoutRerunRequest(health: Health): SoakState {
-  const proof = soakStateOf(health);
-  return proof.kind === 'asked' ? { kind: 'unproven' } : proof;
+  const soak = soakStateOf(health);
+  return soak.kind === 'asked' ? { kind: 'unproven' } : soak;
 }
 
 /** Replaces the host's soak state. An unhealthy host stays unhealthy. */
-export function withSoakState(host: RegisteredHost, proof: SoakState): RegisteredHost {
-  return { ...host, health: host.health.kind === 'red' ? { ...host.health, proof } : proof };
+export function withSoakState(host: RegisteredHost, soak: SoakState): RegisteredHost {
+  return { ...host, health: host.health.kind === 'unhealthy' ? { ...host.health, soak } : soak };
 }
 
 /**

@@ -148,6 +148,6 @@ export function recordAgentStop(
   const isTesting = (host.trying ?? host.retesting) !== undefined;
   if (holdsSlot(host.phase) || (!isLeaving && !isTesting)) return undefined;
   const stoppedAt = isTesting ? at : undefined;
-  const paused = host.health.kind === 'green' ? withClockPaused(host, at) : host;
+  const paused = host.health.kind === 'healthy' ? withClockPaused(host, at) : host;
   return { host: { ...paused, stoppedAt, leftAt: isLeaving ? at : undefined } };
 }

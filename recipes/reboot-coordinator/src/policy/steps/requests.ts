@@ -159,7 +159,7 @@ export function repeatsAfter(
   at: number,
 ): RegisteredHost['repeats'] {
   if (host.version !== slot.version) return undefined;
-  if (request.origin === 'order' || slot.installed !== undefined) return host.repeats;
+  if (request.origin === 'operator' || slot.installed !== undefined) return host.repeats;
   const { since = at, boots = 0 } = repeatsAt(host, at) ?? {};
   return { since, boots: boots + 1 };
 }

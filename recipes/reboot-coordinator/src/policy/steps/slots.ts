@@ -31,12 +31,12 @@ import type { Step } from './step.ts';
 type Kind = Phase['kind'];
 
 /** The phases in which a drain runs. An agent that was restarted repeats the drain. */
-const drainPhases: readonly Kind[] = ['draining', 'installed', 'calledOff', 'drained', 'judged'];
+const drainPhases: readonly Kind[] = ['draining', 'installed', 'canceled', 'drained', 'rechecked'];
 
 export function grantSlot(host: RegisteredHost, grant: Slot): Step {
   const { phase, bootId, version } = host;
   if (phase.kind !== 'waiting') throw wrongPhase(host, ['waiting']);
-  const slot = { ...grant, bootId, version, wasRed: host.health.kind === 'red' || undefined };
+  const slot = { ...grant, bootId, version, wasRed: host.health.kind === 'unhealthy' || undefined };
   const next = { kind: 'granted', since: grant.at, request: phase.request, slot } as const;
   return { host: { ...host, phase: next, health: withoutRerunRequest(host.health) }, kind: 'granted' };
 }
@@ -135,12 +135,12 @@ export function requireRecheck(host: RegisteredHost): Step {
 export function markRechecked(host: RegisteredHost, verdict: Verdict): Step {
   const { phase } = host;
   if (phase.kind !== 'drained') throw new PolicyError(`${host.id} has not requested a verdict`);
-  return { host: { ...host, phase: { ...phase, kind: 'judged', verdict } } };
+  return { host: { ...host, phase: { ...phase, kind: 'rechecked', verdict } } };
 }
 
 export function markCanceled(host: RegisteredHost, verdict: Verdict): Step {
   const phase = requireSlot(host, requireAnySlot(host).slot.id, ['draining', 'installed']);
-  return { host: { ...host, phase: nextPhase(phase, { kind: 'calledOff', verdict }) } };
+  return { host: { ...host, phase: nextPhase(phase, { kind: 'canceled', verdict }) } };
 }
 
 /**
@@ -149,11 +149,11 @@ export function markCanceled(host: RegisteredHost, verdict: Verdict): Step {
  */
 function requireApproval(host: RegisteredHost, grant: string, at: number): SlotPhase {
   const phase = requireSlot(host, grant, ['granted', ...drainPhases]);
-  if (phase.kind === 'calledOff') throw new PolicyError('the reboot was canceled');
+  if (phase.kind === 'canceled') throw new PolicyError('the reboot was canceled');
   const by = phase.kind === 'granted' ? phase.slot.startBy : phase.slot.rebootBy;
   if (by !== undefined && at > by)
     throw new PolicyError('the deadline to start the reboot has passed');
-  if (phase.kind === 'judged' && at > phase.verdict.at + policyDefaults.decisionAgeMs) {
+  if (phase.kind === 'rechecked' && at > phase.verdict.at + policyDefaults.decisionAgeMs) {
     throw new PolicyError('the reboot approval has expired');
   }
   return phase;
@@ -213,7 +213,7 @@ function withAttempt(host: RegisteredHost): RegisteredHost {
 /** Marks the host as rebooting. Must be written before the host goes down. */
 export function markRebooting(host: RegisteredHost, grant: string, at: number): Step {
   const phase = requireApproval(host, grant, at);
-  const excused = phase.kind === 'judged' ? phase.verdict.suspects : undefined;
+  const excused = phase.kind === 'rechecked' ? phase.verdict.suspects : undefined;
   const reason =
     excused && `ignored because it only failed while the host was drained: ${excused.join('; ')}`;
   const next = nextPhase(phase, { kind: 'rebooting' }, at);
@@ -263,7 +263,7 @@ export function markDone(host: RegisteredHost, grant: string, at: number): Step 
   const next = { ...host, ...kernel, phase, updatedAt, installed: last, repeats };
   // An installation without a reboot keeps the running kernel's healthy time.
   const done = isInPlace ? withClockResumed(next, at) : withClockRestarted(next, at);
-  return { host: done, kind: 'done', releases: was.slot, endsOrder: host.via !== 'agent' };
+  return { host: done, kind: 'done', releases: was.slot, endsManualReboot: host.via !== 'agent' };
 }
 
 export interface SlotFailure extends EventContext {
@@ -354,7 +354,7 @@ export function releaseSlot(
   // Otherwise, removing the host would also blame the update that it was testing before this slot.
   const trying = failure !== undefined || isSlotBlamed(host) ? undefined : host.trying;
   const idle = withSoakState({ ...host, phase, isDrained, trying }, { kind: 'unproven' });
-  return { host: idle, kind: 'released', reason, failure, releases: was.slot, endsOrder: true };
+  return { host: idle, kind: 'released', reason, failure, releases: was.slot, endsManualReboot: true };
 }
 
 /** Returns the next phase with the same slot and request. */

@@ -11,5 +11,5 @@ export interface Step {
   readonly failure?: (Omit<FailureRecord, 'host' | 'group'> & { readonly id: string }) | undefined;
   readonly releases?: Slot | undefined;
   /** Whether to delete the operator's reboot request. An agent does that itself after booting. */
-  readonly endsOrder?: boolean | undefined;
+  readonly endsManualReboot?: boolean | undefined;
 }

@@ -33,14 +33,14 @@ export async function badDays(
   try {
     const days = new BadDays(fleet, chance);
     await days.run();
-    return { violations: days.judge.violations, reached: fleet.monitor.reached };
+    return { violations: days.checker.violations, reached: fleet.monitor.reached };
   } finally {
     await fleet.close();
   }
 }
 
 class BadDays {
-  readonly judge: Checker;
+  readonly checker: Checker;
   readonly #fleet: TestFleet;
   readonly #chance: Chance;
   readonly #tiers: readonly Tier[];
@@ -53,13 +53,13 @@ class BadDays {
   constructor(fleet: TestFleet, chance: Chance) {
     this.#fleet = fleet;
     this.#chance = chance;
-    this.judge = new Checker(fleet);
+    this.checker = new Checker(fleet);
     const version = fleet.nextVersion();
     this.#operator = new version.rebootCoordinator.Operator(clientOf(fleet.cluster, version), {
       by: 'tester',
     });
     const setups = [setupOf('web', 5, 1 + chance.below(2), chance), setupOf('db', 3, 1, chance)];
-    this.#tiers = setups.map((setup) => new Tier(fleet, setup, this.judge));
+    this.#tiers = setups.map((setup) => new Tier(fleet, setup, this.checker));
     fleet.checkConditions = (conditions) =>
       conditions.find((condition) => {
         const [name, what = ''] = condition.split('/');
@@ -180,7 +180,7 @@ class BadDays {
   async #pass(ms: number): Promise<void> {
     for (let left = ms; left > 0; left -= minuteMs) {
       await this.#fleet.pass(Math.min(left, minuteMs));
-      await this.judge.checkMessages(this.#tiers, this.#blind);
+      await this.checker.checkMessages(this.#tiers, this.#blind);
     }
   }
 
@@ -200,7 +200,7 @@ class BadDays {
       if (fleet.cluster.now > end) {
         const { hosts, at } = await fleet.status();
         const lines = hosts.flatMap((host) => hostLines(host, at));
-        return this.judge.violate(
+        return this.checker.violate(
           'the fleet was not patched after all faults had ended',
           lines.join('\n'),
         );

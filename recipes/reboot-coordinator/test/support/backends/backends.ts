@@ -34,14 +34,14 @@ export async function backends(
     const story = new Story(new Site(fleet, topologies[topology](chance)), chance);
     await story.setUp(agents);
     await story.run();
-    return { violations: story.judge.violations, reached: { [topology]: 1, ...story.reached } };
+    return { violations: story.checker.violations, reached: { [topology]: 1, ...story.reached } };
   } finally {
     await fleet.close();
   }
 }
 
 class Story {
-  readonly judge: Checker;
+  readonly checker: Checker;
   readonly reached: Record<string, number> = {};
   readonly #site: Site;
   readonly #chance: Chance;
@@ -49,7 +49,7 @@ class Story {
   constructor(site: Site, chance: Chance) {
     this.#site = site;
     this.#chance = chance;
-    this.judge = new Checker(site);
+    this.checker = new Checker(site);
   }
 
   async setUp(versions: readonly Version[]): Promise<void> {
@@ -70,7 +70,7 @@ class Story {
     const { fleet } = this.#site;
     this.#release('v2');
     await this.#expectEverywhere('v2', true);
-    if (this.judge.violations.length > 0) return;
+    if (this.checker.violations.length > 0) return;
     const isEarly = this.#chance.oneIn(2);
     if (!isEarly) this.#release('v3');
     await fleet.pass(this.#chance.below(90_000));
@@ -101,7 +101,7 @@ class Story {
     const hasPair = balancers.size > 1;
     const kind = this.#chance.pick(hasPair ? ['HAProxy stops'] : ['maint', 'drain', 'a crash']);
     this.reached[kind] = 1;
-    this.judge.noteAccident();
+    this.checker.noteAccident();
     if (kind === 'maint' || kind === 'drain') {
       const set = (state: 'maint' | 'drain' | 'ready'): void => {
         for (const model of balancers.values()) model.setState(line, state);
@@ -124,17 +124,17 @@ class Story {
     const records = () => [...fleet.monitor.recorded.hosts.values()];
     const hasSteadyPages = !members.some((host) => balancers.has(host));
     const end = fleet.cluster.now + rolloutMsMax;
-    this.judge.ordered.clear();
+    this.checker.ordered.clear();
     while (outdated().length > 0 || records().some(({ grant }) => grant !== undefined)) {
       if (fleet.cluster.now > end)
-        return this.judge.breaks('finishes', brief(await fleet.status()));
+        return this.checker.breaks('finishes', brief(await fleet.status()));
       await fleet.pass(10_000);
       const reason = records().find(({ request }) => request?.gaveBack)?.request?.gaveBack;
       if (reason !== undefined && isCalm && hasSteadyPages && !fleet.isMixed)
-        return this.judge.breaks('ordinary', reason);
+        return this.checker.breaks('ordinary', reason);
       const isOnlyLeft = only !== undefined && outdated().length === 1 && outdated()[0] === only;
-      if (isOnlyLeft && !this.judge.ordered.has(only)) {
-        this.judge.ordered.add(only);
+      if (isOnlyLeft && !this.checker.ordered.has(only)) {
+        this.checker.ordered.add(only);
         await fleet.run(fleet.operator.now(only.name));
       }
     }

@@ -51,7 +51,7 @@ export class Checker implements Witness {
   }
 
   releaseOf(name: string): Release {
-    return this.releases.get(name) ?? { name, flaw: undefined, showsAfterMs: 0 };
+    return this.releases.get(name) ?? { name, defect: undefined, showsAfterMs: 0 };
   }
 
   goesDown(server: Server): void {
@@ -59,7 +59,7 @@ export class Checker implements Witness {
     const version = machine.habits.installed;
     const others = this.servers.filter((other) => other.group === group && other !== server);
     this.reach('a reboot');
-    if (this.releaseOf(version).flaw !== undefined) this.#groupsWithBadVersions.add(group);
+    if (this.releaseOf(version).defect !== undefined) this.#groupsWithBadVersions.add(group);
     if (server.isUnderMaintenance) this.#violate('blamed', `${id} reboots during its maintenance`);
     if (!others.some((other) => other.machine.isInService))
       this.#violate('oneUp', `${id} goes down as the last of ${group}`);
@@ -81,7 +81,7 @@ export class Checker implements Witness {
       !isGone && (machine.isUp ? machine.running : machine.habits.installed) === version;
     if (canary === group && !others.some(hasIt)) return this.reach('a first host tries a version');
     const early = this.servers.filter((one) => one.group === canary);
-    if (early.some((one) => one.greenMsOn(version) >= canaryForMs - 60_000))
+    if (early.some((one) => one.healthyMsOn(version) >= canaryForMs - 60_000))
       this.reach('a host follows its canary');
     else
       this.#violate(
@@ -98,13 +98,13 @@ export class Checker implements Witness {
         cluster.now - at > knownAfterMs &&
         cluster.clock.wall() - wall < 6 * dayMs,
     );
-    return new Set(known.map((one) => (one.release.flaw === 'crashes' ? one : one.server))).size;
+    return new Set(known.map((one) => (one.release.defect === 'crashes' ? one : one.server))).size;
   }
 
   hasFailed(server: Server, release: Release): void {
     const { cluster } = this.#fleet;
     this.reach(
-      `a version that ${release.flaw === 'red at once' ? 'is red at once' : release.flaw}`,
+      `a version that ${release.defect === 'red at once' ? 'is red at once' : release.defect}`,
     );
     this.#groupsWithBadVersions.add(server.group);
     this.#failures.push({ server, release, at: cluster.now, wall: cluster.clock.wall() });
@@ -117,7 +117,7 @@ export class Checker implements Witness {
       this.#heardAt.set(host, cluster.clock.wall());
     if (kind === 'version blocked') {
       this.#stops.set(version, cluster.now);
-      if (this.releaseOf(version).flaw === undefined)
+      if (this.releaseOf(version).defect === undefined)
         this.#violate('blamed', `the good ${version} is stopped`);
     }
     if (kind === 'breaker open') {

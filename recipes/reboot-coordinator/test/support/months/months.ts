@@ -5,7 +5,7 @@ import { brief, openFleet, type TestFleet } from '../fleet.ts';
 import { slowly } from '../operator-events.ts';
 import type { Chance, StormEvents } from '../storm-scene.ts';
 import { canaryForMs, Checker } from './judge.ts';
-import { dayMs, flaws, hourMs, Server } from './server.ts';
+import { dayMs, defects, hourMs, Server } from './server.ts';
 
 const sizes = { early: 2, web: 3, db: 3 };
 const groups = Object.keys(sizes);
@@ -115,18 +115,18 @@ class Months {
     return this.#checker.servers.filter(({ isGone }) => !isGone);
   }
 
-  #release(flaw?: (typeof flaws)[number]): void {
+  #release(defect?: (typeof defects)[number]): void {
     const { releases } = this.#checker;
     const name = `v${releases.size + 2}`;
-    releases.set(name, { name, flaw, showsAfterMs: (2 + this.#chance.below(18)) * hourMs });
+    releases.set(name, { name, defect, showsAfterMs: (2 + this.#chance.below(18)) * hourMs });
     this.#newest = name;
     for (const server of this.#servers) server.install(name);
   }
 
   readonly #events: StormEvents = {
     'a good update': () => this.#release(),
-    'a bad update': () => this.#release(this.#chance.pick(flaws)),
-    'another bad update': () => this.#release(this.#chance.pick(flaws)),
+    'a bad update': () => this.#release(this.#chance.pick(defects)),
+    'another bad update': () => this.#release(this.#chance.pick(defects)),
     'a good update while the balancer is away': async () => {
       this.#release();
       this.#isBalancerAway = true;
@@ -135,7 +135,7 @@ class Months {
     },
     'a good update during a maintenance': async () => {
       const server = this.#chance.pick(this.#servers);
-      const isGood = this.#checker.releaseOf(server.machine.running).flaw === undefined;
+      const isGood = this.#checker.releaseOf(server.machine.running).defect === undefined;
       if (!isGood || !server.machine.isInService) return;
       // An unhealthy canary looks like a bad update, so the manual recommends a pause.
       const scope = this.#isInCanaryPeriod(server) ? { host: server.id } : undefined;
@@ -168,7 +168,7 @@ class Months {
   #isInCanaryPeriod(server: Server): boolean {
     const { running } = server.machine;
     const isCanary = [...this.#checker.canaries.values()].includes(server.group);
-    return isCanary && this.#checker.releases.has(running) && server.greenMsOn(running) < canaryForMs;
+    return isCanary && this.#checker.releases.has(running) && server.healthyMsOn(running) < canaryForMs;
   }
 
   async #rollBack(): Promise<void> {

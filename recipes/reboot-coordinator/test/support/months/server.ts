@@ -4,11 +4,11 @@ export const hourMs = 3_600_000;
 export const dayMs = 24 * hourMs;
 
 /** What a version really does to a machine. `late` and `crashes` show within a day. */
-export const flaws = ['red at once', 'does not boot', 'red late', 'crashes'] as const;
+export const defects = ['red at once', 'does not boot', 'red late', 'crashes'] as const;
 
 export interface Release {
   readonly name: string;
-  readonly flaw: (typeof flaws)[number] | undefined;
+  readonly defect: (typeof defects)[number] | undefined;
   readonly showsAfterMs: number;
 }
 
@@ -53,7 +53,7 @@ export class Server {
       witness.goesDown(this);
       this.#endHealthy();
       const release = witness.releaseOf(habits.installed);
-      habits.returns = release.flaw !== 'does not boot';
+      habits.returns = release.defect !== 'does not boot';
       if (!habits.returns) witness.hasFailed(this, release);
     };
     habits.comesUp = () => this.#boot(witness.releaseOf(habits.installed));
@@ -68,7 +68,7 @@ export class Server {
   }
 
   /** Returns the longest time that the machine was continuously healthy on a version. */
-  greenMsOn(version: string): number {
+  healthyMsOn(version: string): number {
     const running =
       this.machine.running === version ? this.#now - (this.#healthySince ?? this.#now) : 0;
     return Math.max(running, this.#healthyMs.get(version) ?? 0);
@@ -85,7 +85,7 @@ export class Server {
     if (this.#now < this.failsAt || !this.machine.isUp) return;
     const release = this.#witness.releaseOf(this.machine.running);
     this.#endHealthy();
-    if (release.flaw === 'red late') this.machine.turnRed('it leaks memory');
+    if (release.defect === 'red late') this.machine.failChecks('it leaks memory');
     else {
       // A crash that boots a newer version looks like a reboot by hand.
       if (this.machine.habits.installed === release.name) this.#witness.hasFailed(this, release);
@@ -96,7 +96,7 @@ export class Server {
   /** An operator boots the last good version by hand. */
   rollBackIfBad(): void {
     const { habits, running } = this.machine;
-    if (habits.returns && this.#witness.releaseOf(running).flaw === undefined) return;
+    if (habits.returns && this.#witness.releaseOf(running).defect === undefined) return;
     Object.assign(habits, { installed: this.#lastGood, returns: true });
     this.#endHealthy();
     this.machine.crash();
@@ -106,7 +106,7 @@ export class Server {
     this.isUnderMaintenance = is;
     this.#endHealthy();
     if (!is) this.#healthySince = this.#now;
-    this.machine.turnRed(is ? 'it is under maintenance' : undefined);
+    this.machine.failChecks(is ? 'it is under maintenance' : undefined);
   }
 
   remove(): void {
@@ -116,20 +116,20 @@ export class Server {
   }
 
   #boot(release: Release): void {
-    const { name, flaw, showsAfterMs } = release;
+    const { name, defect, showsAfterMs } = release;
     this.unpatchedSince = undefined;
     this.isUnderMaintenance = false;
-    const isBroken = flaw === 'red at once' || flaw === 'does not boot';
-    this.machine.turnRed(isBroken ? 'it has no network' : undefined);
+    const isBroken = defect === 'red at once' || defect === 'does not boot';
+    this.machine.failChecks(isBroken ? 'it has no network' : undefined);
     if (isBroken) this.#witness.hasFailed(this, release);
     else this.#healthySince = this.#now;
-    if (flaw === undefined) this.#lastGood = name;
+    if (defect === undefined) this.#lastGood = name;
     else if (!isBroken) this.failsAt = this.#now + showsAfterMs;
   }
 
   #endHealthy(): void {
     const { running } = this.machine;
-    this.#healthyMs.set(running, this.greenMsOn(running));
+    this.#healthyMs.set(running, this.healthyMsOn(running));
     this.#healthySince = undefined;
     this.failsAt = Number.POSITIVE_INFINITY;
   }

@@ -39,14 +39,14 @@ export async function liveness(
     const story = new Routine(new LivenessChecker(fleet), chance, operator, setUp);
     for (const flag of flags) story.reach(flag);
     await story.run(weeks);
-    return { violations: story.judge.violations, reached: story.reached };
+    return { violations: story.checker.violations, reached: story.reached };
   } finally {
     await fleet.close();
   }
 }
 
 class Routine {
-  readonly judge: LivenessChecker;
+  readonly checker: LivenessChecker;
   readonly reached: Record<string, number> = {};
   readonly #chance: Chance;
   readonly #operator: Operator;
@@ -60,8 +60,8 @@ class Routine {
   /** Set while a kernel or package is blocked for good reason, so that a new host could not catch up. */
   #hasIncident = false;
 
-  constructor(judge: LivenessChecker, chance: Chance, operator: Operator, setUp: Setup) {
-    this.judge = judge;
+  constructor(checker: LivenessChecker, chance: Chance, operator: Operator, setUp: Setup) {
+    this.checker = checker;
     this.#chance = chance;
     this.#operator = operator;
     this.#setUp = setUp;
@@ -72,34 +72,34 @@ class Routine {
   }
 
   async run(weeks: number): Promise<void> {
-    const { judge } = this;
+    const { checker } = this;
     await this.#createFleet();
-    for (let week = 0; week < weeks && judge.violations.length === 0; week++) {
-      const startedAt = judge.now;
+    for (let week = 0; week < weeks && checker.violations.length === 0; week++) {
+      const startedAt = checker.now;
       this.#choresLeft = 2;
       const isGood = !this.#chance.oneIn(4);
       await this.#oneOf(isGood ? this.#goodWeeks : this.#badWeeks);
       await this.#rollOut();
       await this.#checkAlerts(startedAt, isGood);
       // Nothing is pending, so deploys during the rest of the week would not affect any update.
-      await this.#skip(Math.max(0, startedAt + 7 * dayMs - judge.now - 2 * dayMs));
+      await this.#skip(Math.max(0, startedAt + 7 * dayMs - checker.now - 2 * dayMs));
       if (this.#chance.oneIn(2)) await this.#rebootByHand();
-      await this.#skip(Math.max(0, startedAt + 7 * dayMs - judge.now));
+      await this.#skip(Math.max(0, startedAt + 7 * dayMs - checker.now));
     }
   }
 
   async #createFleet(): Promise<void> {
-    const { judge } = this;
-    judge.periodMs = this.#chance.pick([hourMs, 48 * hourMs]);
-    judge.canaryGroup = this.#chance.oneIn(3) ? 'early' : undefined;
-    this.reach(`a canary period of ${judge.periodMs / hourMs} h`);
-    const { canaryGroup: canary = group, periodMs: canaryForMs } = judge;
+    const { checker } = this;
+    checker.periodMs = this.#chance.pick([hourMs, 48 * hourMs]);
+    checker.canaryGroup = this.#chance.oneIn(3) ? 'early' : undefined;
+    this.reach(`a canary period of ${checker.periodMs / hourMs} h`);
+    const { canaryGroup: canary = group, periodMs: canaryForMs } = checker;
     if (canary !== group) {
       this.reach('a separate canary group');
       const { limit, overdueAfterMs } = policy;
-      await judge.fleet.run(this.#operator.setGroup(canary, { limit, overdueAfterMs }));
+      await checker.fleet.run(this.#operator.setGroup(canary, { limit, overdueAfterMs }));
     }
-    await judge.fleet.run(this.#operator.setGroup(group, { ...policy, canary, canaryForMs }));
+    await checker.fleet.run(this.#operator.setGroup(group, { ...policy, canary, canaryForMs }));
     for (const name of [canary, group, group]) this.#add(name);
     await this.#pass(minuteMs);
   }
@@ -109,8 +109,8 @@ class Routine {
     'a library': () => this.#release(this.#library),
     'overlapping updates': async () => {
       this.#release(this.#chance.pick(['linux', this.#library]));
-      await this.#live(this.judge.periodMs / 2);
-      this.judge.extend(this.#testMs);
+      await this.#live(this.checker.periodMs / 2);
+      this.checker.extend(this.#testMs);
       this.#release(this.#chance.pick(['linux', this.#library]));
     },
   };
@@ -123,7 +123,7 @@ class Routine {
       this.#release('linux');
       await this.#rollOut();
       this.#hasIncident = true;
-      this.#chance.pick(this.judge.servers).machine.crash();
+      this.#chance.pick(this.checker.servers).machine.crash();
       await this.#settle();
       this.#release(this.#library);
       await this.#rollOut();
@@ -138,22 +138,22 @@ class Routine {
   }
 
   async #badUpdate(name: string): Promise<void> {
-    const { judge } = this;
+    const { checker } = this;
     const before = this.#repository.get(name) ?? (name === 'linux' ? 'v1' : '1');
     // An earlier update may still be in its canary period on the last host that got it.
-    await this.#live(judge.periodMs);
+    await this.#live(checker.periodMs);
     this.#hasIncident = true;
     const bad = this.#release(name, this.#chance.pick(['breaks the service', 'leaks memory']));
     if (name !== 'linux') this.#release(this.#library);
     await this.#settle();
     await this.#pass(6 * minuteMs);
-    for (const server of judge.servers.filter(({ updates }) => updates.includes(bad))) {
+    for (const server of checker.servers.filter(({ updates }) => updates.includes(bad))) {
       this.reach('a repair');
       server.goBackTo(name, before);
       if (name === 'linux') server.machine.shutDown(20_000);
     }
     await this.#settle();
-    judge.extend(this.#testMs);
+    checker.extend(this.#testMs);
     await this.#live(dayMs);
     // An early fix replaces the bad package, which would hide a block that ends too soon.
     if (name !== 'linux' && this.#chance.oneIn(2)) {
@@ -169,49 +169,49 @@ class Routine {
 
   /** One canary period, which ends up to a day late here because time advances in steps. */
   get #testMs(): number {
-    const { periodMs } = this.judge;
+    const { periodMs } = this.checker;
     return periodMs + Math.min(periodMs, dayMs) + hourMs;
   }
 
   /** An update may have to wait for one canary period in progress, and then for its own. */
-  #release(name: string, flaw?: Defect): string {
+  #release(name: string, defect?: Defect): string {
     const version = `${name === 'linux' ? 'v' : ''}${++this.#releases}`;
-    this.reach(flaw === undefined ? 'good updates' : 'bad updates');
+    this.reach(defect === undefined ? 'good updates' : 'bad updates');
     this.#repository.set(name, version);
-    this.judge.release(name, version, flaw);
-    if (flaw === undefined) this.judge.expect(name, version, 2 * this.#testMs);
-    else this.judge.forget(name);
+    this.checker.release(name, version, defect);
+    if (defect === undefined) this.checker.expect(name, version, 2 * this.#testMs);
+    else this.checker.forget(name);
     return updateOf(`${name}=${version}`);
   }
 
   async #rollOut(): Promise<void> {
-    const { judge } = this;
+    const { checker } = this;
     await this.#settle();
-    while (judge.isPending && judge.violations.length === 0) await this.#step(dayMs);
+    while (checker.isPending && checker.violations.length === 0) await this.#step(dayMs);
   }
 
   async #live(ms: number): Promise<void> {
     await this.#settle();
-    for (const end = this.judge.now + ms; this.judge.now < end; )
-      await this.#step(end - this.judge.now);
+    for (const end = this.checker.now + ms; this.checker.now < end; )
+      await this.#step(end - this.checker.now);
   }
 
   /** Does the work that is due, then advances by at most this time. */
   async #step(maxMs: number): Promise<void> {
-    const { judge } = this;
-    if (judge.now >= this.#deployAt) {
-      this.#deployAt = judge.now + dayMs;
+    const { checker } = this;
+    if (checker.now >= this.#deployAt) {
+      this.#deployAt = checker.now + dayMs;
       await this.#deploy();
       if (this.#chance.oneIn(2) && this.#choresLeft-- > 0) await this.#oneOf(this.#chores);
     }
-    const stepMs = judge.isPending ? judge.periodMs : dayMs;
-    await this.#skip(Math.max(0, Math.min(maxMs, stepMs, this.#deployAt - judge.now)));
-    judge.checkDeadlines();
+    const stepMs = checker.isPending ? checker.periodMs : dayMs;
+    await this.#skip(Math.max(0, Math.min(maxMs, stepMs, this.#deployAt - checker.now)));
+    checker.checkDeadlines();
   }
 
   /** Takes the hosts out of rotation and restarts their service. */
   async #deploy(): Promise<void> {
-    const servers = [...this.judge.servers];
+    const servers = [...this.checker.servers];
     this.reach('a deploy');
     for (const server of servers) server.isInMaintenance = true;
     await this.#pass(15_000);
@@ -224,20 +224,20 @@ class Routine {
   readonly #chores: Record<string, () => unknown> = {
     'a reboot by hand during a rollout': () => this.#rebootByHand(),
     'a long maintenance': async () => {
-      const server = this.#chance.pick(this.judge.servers);
-      const ms = this.judge.periodMs / 2;
+      const server = this.#chance.pick(this.checker.servers);
+      const ms = this.checker.periodMs / 2;
       await this.#settle();
       // Another host would rightly raise an alarm if it had to wait for this long.
-      this.#excused.push(this.judge.now);
+      this.#excused.push(this.checker.now);
       server.isInMaintenance = true;
       await this.#pass(20_000);
       await this.#skip(ms);
       server.isInMaintenance = false;
-      this.judge.extend(ms);
+      this.checker.extend(ms);
     },
     'a replaced host': async () => {
       if (this.#hasIncident) return;
-      const { servers, fleet } = this.judge;
+      const { servers, fleet } = this.checker;
       await this.#settle();
       const server = this.#chance.pick(servers);
       server.machine.shutDown(0);
@@ -247,7 +247,7 @@ class Routine {
       await fleet.run(this.#operator.decommission(server.id, 'terminated'));
       fleet.machines.delete(server.id);
       this.#add(server.group);
-      this.judge.extend(2 * this.#testMs);
+      this.checker.extend(2 * this.#testMs);
     },
   };
 
@@ -257,7 +257,7 @@ class Routine {
   /** A host with a newer kernel installed is left to its agent. */
   async #rebootByHand(): Promise<void> {
     await this.#settle();
-    const { machine, nextKernel, setUp } = this.#chance.pick(this.judge.servers);
+    const { machine, nextKernel, setUp } = this.#chance.pick(this.checker.servers);
     if (nextKernel !== machine.running && !setUp.hasTrials) return;
     this.reach('a reboot by hand');
     machine.shutDown(20_000);
@@ -265,43 +265,43 @@ class Routine {
   }
 
   async #checkAlerts(since: number, isGood: boolean): Promise<void> {
-    const { judge } = this;
-    if (judge.violations.length > 0) return;
+    const { checker } = this;
+    if (checker.violations.length > 0) return;
     await this.#settle();
-    const status = await judge.fleet.run(this.#operator.status());
+    const status = await checker.fleet.run(this.#operator.status());
     for (const { problems = [] } of [status, ...status.groups, ...status.hosts]) {
       for (const { kind, why } of problems.filter(({ needsPerson }) => needsPerson))
-        judge.breaks('quiet', `${kind}: ${why}`);
+        checker.breaks('quiet', `${kind}: ${why}`);
     }
-    const raised = (await judge.fleet.history()).filter(
+    const raised = (await checker.fleet.history()).filter(
       ({ kind, at }) => at >= since && alarms.includes(kind),
     );
     const hadMaintenance = this.#excused.some((at) => at >= since);
     for (const { kind, reason } of raised) {
       this.reach(`the alarm "${kind}"`);
       if (isGood && !(hadMaintenance && kind === 'stands still'))
-        judge.breaks('noFalseAlarm', `${kind}: ${reason}`);
+        checker.breaks('noFalseAlarm', `${kind}: ${reason}`);
     }
   }
 
   /** The new host comes from an old image. */
   #add(name: string): void {
-    const { judge } = this;
-    const server = new Server(judge.fleet, `${name}-${++this.#hosts}`, name, judge, this.#setUp);
+    const { checker } = this;
+    const server = new Server(checker.fleet, `${name}-${++this.#hosts}`, name, checker, this.#setUp);
     for (const [what, version] of this.#repository) server.offer(what, version);
-    judge.servers.push(server);
+    checker.servers.push(server);
   }
 
   async #pass(ms: number): Promise<void> {
     for (let left = ms; left > 0; left -= 15_000) {
-      await this.judge.fleet.pass(Math.min(left, 15_000));
-      this.judge.sample();
+      await this.checker.fleet.pass(Math.min(left, 15_000));
+      this.checker.sample();
     }
   }
 
   /** Runs until every agent has polled once more, and no host is in the middle of a reboot. */
   async #settle(): Promise<void> {
-    const { fleet } = this.judge;
+    const { fleet } = this.checker;
     const isBusy = (): boolean =>
       [...fleet.monitor.recorded.hosts.values()].some(
         ({ grant, state }) => grant !== undefined && (state !== 'failed' || grant.isFallingBack),
@@ -315,7 +315,7 @@ class Routine {
 
   /** Skips time in which nothing happens. */
   async #skip(ms: number): Promise<void> {
-    const { fleet } = this.judge;
+    const { fleet } = this.checker;
     await this.#settle();
     // No host may get a slot before its agent has read the new time, which it does once a minute.
     const key = fleet.monitor.recorded.keys.fleetPause;

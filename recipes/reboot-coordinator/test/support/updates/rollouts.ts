@@ -54,14 +54,14 @@ export async function rollouts(
     const story = new Rollouts(new Checker(fleet), chance, operator, setUp);
     for (const flag of flags) story.reach(flag);
     await story.run();
-    return { violations: story.judge.violations, reached: story.reached };
+    return { violations: story.checker.violations, reached: story.reached };
   } finally {
     await fleet.close();
   }
 }
 
 class Rollouts {
-  readonly judge: Checker;
+  readonly checker: Checker;
   readonly reached: Record<string, number> = {};
   readonly #chance: Chance;
   readonly #operator: Operator;
@@ -70,25 +70,25 @@ class Rollouts {
   #releases = 1;
   #hosts = 0;
 
-  constructor(judge: Checker, chance: Chance, operator: Operator, setUp: Setup) {
-    this.judge = judge;
+  constructor(checker: Checker, chance: Chance, operator: Operator, setUp: Setup) {
+    this.checker = checker;
     this.#chance = chance;
     this.#operator = operator;
     this.#setUp = setUp;
   }
 
   async run(): Promise<void> {
-    const { judge } = this;
+    const { checker } = this;
     await this.#command((operator) => operator.setGroup(group, policy));
     if (this.#chance.oneIn(4)) {
       this.reach('a check of the group');
       await this.#command((operator) => operator.setGroup(group, { checks: ['tcp:127.0.0.1:80'] }));
     }
     for (let count = 0; count < size; count++) this.#add();
-    await judge.watch(soakedMs);
+    await checker.watch(soakedMs);
     const [bad, good] = [() => this.#badUpdate(), () => this.#goodUpdate()];
     for (const round of this.#chance.pick([[bad], [bad], [bad], [good], [good], [good, bad]])) {
-      if (judge.violations.length === 0) await round();
+      if (checker.violations.length === 0) await round();
     }
   }
 
@@ -99,80 +99,80 @@ class Rollouts {
   async #goodUpdate(): Promise<void> {
     const update = this.#release(this.#anyPackage());
     const first = await this.#firstWith(update);
-    await this.judge.watch(soakedMs + this.#chance.below(2 * minuteMs));
+    await this.checker.watch(soakedMs + this.#chance.below(2 * minuteMs));
     if (first !== undefined) await this.#oneOf(this.#mishaps, first, update);
-    await this.judge.expectEverywhere(update.id, 'goesOn', rolloutMs);
+    await this.checker.expectEverywhere(update.id, 'goesOn', rolloutMs);
   }
 
   /** None of these says anything about the update. */
   readonly #mishaps: Events = {
     'a short red': async (first) => {
       first.isDisturbed = true;
-      await this.judge.watch(this.#verifyWithinMs / 2);
+      await this.checker.watch(this.#verifyWithinMs / 2);
       first.isDisturbed = false;
     },
     'a repair': (first) =>
       this.#whilePaused(first, async () => {
         first.isDisturbed = true;
-        await this.judge.watch(2 * this.#verifyWithinMs);
+        await this.checker.watch(2 * this.#verifyWithinMs);
         if (this.#chance.oneIn(2)) first.machine.shutDown(minuteMs);
         first.isDisturbed = false;
-        await this.judge.watch(2 * minuteMs);
+        await this.checker.watch(2 * minuteMs);
       }),
     'a scale-in of the canary': (first) => this.#terminate(first),
-    'a scale-in of any host': () => this.#terminate(this.#chance.pick(this.judge.servers)),
+    'a scale-in of any host': () => this.#terminate(this.#chance.pick(this.checker.servers)),
   };
 
   async #badUpdate(): Promise<void> {
-    const { judge } = this;
+    const { checker } = this;
     const name = this.#anyPackage();
-    const flaws = name === 'linux' ? [...kernelDefects, undefined] : packageDefects;
-    const flaw = this.#chance.pick([...flaws, ...quietDefects, 'leaks memory'] as const);
-    this.reach(`a ${name === 'linux' ? 'kernel' : 'package'} that ${flaw ?? 'is slow'}`);
-    const update = this.#release(name, flaw);
-    if (flaw === undefined) await this.#rollBackSlow(update);
+    const defects = name === 'linux' ? [...kernelDefects, undefined] : packageDefects;
+    const defect = this.#chance.pick([...defects, ...quietDefects, 'leaks memory'] as const);
+    this.reach(`a ${name === 'linux' ? 'kernel' : 'package'} that ${defect ?? 'is slow'}`);
+    const update = this.#release(name, defect);
+    if (defect === undefined) await this.#rollBackSlow(update);
     else await this.#awaitFlaw(update);
     await this.#oneOf(this.#routines);
-    await judge.watch(policy.canaryForMs + 2 * minuteMs);
+    await checker.watch(policy.canaryForMs + 2 * minuteMs);
     if (this.#chance.oneIn(4)) {
       this.reach('a resume of the update');
       await this.#resume(update);
-      if (flaw === undefined) await this.#firstWith(update);
+      if (defect === undefined) await this.#firstWith(update);
       else await this.#awaitFlaw(update);
     }
     this.#repository.set(name, update.before);
-    await judge.expectEverywhere(this.#release(name).id, 'corrected', rolloutMs);
+    await checker.expectEverywhere(this.#release(name).id, 'corrected', rolloutMs);
   }
 
   /** All checks pass, but the operator does not like the kernel. */
   async #rollBackSlow(update: Update): Promise<void> {
     const first = await this.#firstWith(update);
     if (first === undefined) return;
-    await this.judge.watch(soakedMs + this.#chance.below(2 * minuteMs));
+    await this.checker.watch(soakedMs + this.#chance.below(2 * minuteMs));
     if (this.#chance.oneIn(3)) await this.#repair(first, update);
     else {
       this.reach('a rollback by an order');
       first.goBackTo(update.name, update.before);
       await this.#command((operator) => operator.now(first.id));
-      await this.judge.watch(rolloutMs, () => first.machine.running !== update.id);
+      await this.checker.watch(rolloutMs, () => first.machine.running !== update.id);
     }
-    this.judge.shows(update.id);
+    this.checker.shows(update.id);
   }
 
   /** Waits until the flaw shows, and then until no host suffers from it any more. */
   async #awaitFlaw(update: Update): Promise<void> {
-    const { judge } = this;
-    await judge.watch(rolloutMs, () => judge.shown.has(update.id));
-    await judge.watch(40_000);
+    const { checker } = this;
+    await checker.watch(rolloutMs, () => checker.shown.has(update.id));
+    await checker.watch(40_000);
     const isHit = (one: Server): boolean =>
       one.updates.includes(update.id) || !one.machine.habits.returns;
-    const first = judge.servers.find(isHit);
+    const first = checker.servers.find(isHit);
     if (first === undefined) return;
     const isRed = first.isReachable && !first.works;
     if (isRed) await this.#oneOf(this.#reactions, first, update);
     // By now the host has failed, has stayed unhealthy, or is overdue.
-    await judge.watch(first.isReachable ? 2 * this.#verifyWithinMs : this.#overdueMs);
-    for (const server of judge.servers.filter(isHit)) {
+    await checker.watch(first.isReachable ? 2 * this.#verifyWithinMs : this.#overdueMs);
+    for (const server of checker.servers.filter(isHit)) {
       if (server.serves || this.#chance.oneIn(2)) await this.#repair(server, update);
       else await this.#replace(server, update);
     }
@@ -184,7 +184,7 @@ class Rollouts {
     'a red host that is replaced at once': (first, update) => this.#replace(first, update),
     'a red host that is rebooted by hand': async (first) => {
       first.machine.shutDown(90_000);
-      await this.judge.watch(2 * minuteMs);
+      await this.checker.watch(2 * minuteMs);
     },
   };
 
@@ -204,20 +204,20 @@ class Rollouts {
   };
 
   async #order(): Promise<void> {
-    const server = this.#chance.pick(this.judge.servers);
-    await this.judge.watch(rolloutMs, () => server.serves);
+    const server = this.#chance.pick(this.checker.servers);
+    await this.checker.watch(rolloutMs, () => server.serves);
     // The command refuses a host that has not joined yet, or still holds a slot.
-    await this.judge.fleet.until(({ hosts }) =>
+    await this.checker.fleet.until(({ hosts }) =>
       hosts.some(({ id, grant }) => id === server.id && grant === undefined),
     );
     await this.#command((operator) => operator.now(server.id));
-    if (this.#setUp.hasTrials) await this.judge.expectReboot(server, rolloutMs);
+    if (this.#setUp.hasTrials) await this.checker.expectReboot(server, rolloutMs);
   }
 
   /** The operator finds the blocked version's name in `status`. */
   async #resume({ id }: Update): Promise<void> {
     const { stoppedVersions = [] } = await this.#command((operator) => operator.status());
-    this.judge.shown.delete(id);
+    this.checker.shown.delete(id);
     for (const { version } of stoppedVersions)
       await this.#command((operator) => operator.resume({ version }));
   }
@@ -227,7 +227,7 @@ class Rollouts {
     return this.#whilePaused(server, async () => {
       server.goBackTo(name, before);
       if (name === 'linux') server.machine.shutDown(20_000);
-      await this.judge.watch(2 * minuteMs);
+      await this.checker.watch(2 * minuteMs);
     });
   }
 
@@ -243,15 +243,15 @@ class Rollouts {
     await this.#terminate(server);
     this.#add();
     // A host that has never passed its checks with the update keeps its slot, so it cannot leave.
-    const hasSlot = this.judge.flaws.get(id) !== 'leaks memory';
+    const hasSlot = this.checker.defects.get(id) !== 'leaks memory';
     if (!hasSlot || !this.#setUp.options.decommissionOnStop) return;
-    await this.judge.watch(this.#overdueMs);
+    await this.checker.watch(this.#overdueMs);
     await this.#command((operator) => operator.decommission(server.id, 'it is gone'));
   }
 
   /** Without `--decommission-on-stop`, a hook of the autoscaler removes the host. */
   async #terminate(server: Server): Promise<void> {
-    const { servers, fleet } = this.judge;
+    const { servers, fleet } = this.checker;
     server.machine.shutDown(0);
     server.machine.remove();
     servers.splice(servers.indexOf(server), 1);
@@ -261,10 +261,10 @@ class Rollouts {
   }
 
   #add(): void {
-    const { judge } = this;
-    const server = new Server(judge.fleet, `${group}-${++this.#hosts}`, group, judge, this.#setUp);
+    const { checker } = this;
+    const server = new Server(checker.fleet, `${group}-${++this.#hosts}`, group, checker, this.#setUp);
     for (const [name, version] of this.#repository) server.offer(name, version);
-    judge.servers.push(server);
+    checker.servers.push(server);
   }
 
   /** Lockstep can block packages other than the kernel only if it installs them. */
@@ -272,19 +272,19 @@ class Rollouts {
     return this.#setUp.installs && this.#chance.oneIn(2) ? 'nginx' : 'linux';
   }
 
-  #release(name: string, flaw?: Defect): Update {
+  #release(name: string, defect?: Defect): Update {
     const prefix = name === 'linux' ? 'v' : '';
     const version = `${prefix}${++this.#releases}`;
     const before = this.#repository.get(name) ?? `${prefix}1`;
     this.#repository.set(name, version);
-    this.judge.release(name, version, flaw);
+    this.checker.release(name, version, defect);
     return { name, version, before, id: updateOf(`${name}=${version}`) };
   }
 
   async #firstWith({ id }: Update): Promise<Server | undefined> {
     const first = (): Server | undefined =>
-      this.judge.servers.find(({ updates, serves }) => serves && updates.includes(id));
-    await this.judge.watch(rolloutMs, () => first() !== undefined);
+      this.checker.servers.find(({ updates, serves }) => serves && updates.includes(id));
+    await this.checker.watch(rolloutMs, () => first() !== undefined);
     return first();
   }
 
@@ -298,7 +298,7 @@ class Rollouts {
   }
 
   #command<Result>(give: (operator: Operator) => Promise<Result>): Promise<Result> {
-    return this.judge.fleet.run(give(this.#operator));
+    return this.checker.fleet.run(give(this.#operator));
   }
 
   get #verifyWithinMs(): number {

@@ -18,7 +18,7 @@ export type Defect = (typeof kernelDefects | typeof packageDefects | typeof quie
 
 export interface Witness {
   /** By the name of a kernel, or by `name=version` of a package. */
-  readonly flaws: Map<string, Defect>;
+  readonly defects: Map<string, Defect>;
   /** Called when an installation or a reboot by the agent begins. */
   disrupts(server: Server, packages: readonly string[] | undefined): void;
   boots(server: Server, kernel: string): void;
@@ -171,8 +171,8 @@ export class Server {
     this.machine.habits.returns = true;
   }
 
-  #has(flaw: Defect): boolean {
-    return this.updates.some((one) => this.#witness.flaws.get(one) === flaw);
+  #has(defect: Defect): boolean {
+    return this.updates.some((one) => this.#witness.defects.get(one) === defect);
   }
 
   get #newKernel(): string | undefined {
@@ -225,9 +225,9 @@ export class Server {
       delete this.loader.trial;
       if (!isNewer(running, this.loader.newest)) return { isDone: true };
       Object.assign(this.loader, { kept: running, newest: running });
-      const flaw = this.#witness.flaws.get(running);
-      if (flaw !== undefined && flaw !== 'leaks memory')
-        this.#witness.violate(`${this.id} keeps ${running}, which ${flaw}`);
+      const defect = this.#witness.defects.get(running);
+      if (defect !== undefined && defect !== 'leaks memory')
+        this.#witness.violate(`${this.id} keeps ${running}, which ${defect}`);
       return { isDone: true };
     },
   };
@@ -240,12 +240,12 @@ export class Server {
     this.#fleet.cluster.clock.after(installMs, () => {
       if (this.#job !== job || !this.isInstalling) return;
       const fails = packages.some(
-        (one) => this.#witness.flaws.get(one) === 'has a script that fails',
+        (one) => this.#witness.defects.get(one) === 'has a script that fails',
       );
       for (const [name = '', version = ''] of fails ? [] : packages.map((one) => one.split('=')))
         this.#unpack(name, version);
       for (const one of packages) {
-        const isAtFault = this.#witness.flaws.get(one) === 'has a script that fails';
+        const isAtFault = this.#witness.defects.get(one) === 'has a script that fails';
         if (isAtFault || !fails) this.#start(one);
       }
       this.#job = {
@@ -262,9 +262,9 @@ export class Server {
 
   /** Lets the flaw of an update show, now or later. */
   #start(update: string): void {
-    const flaw = this.#witness.flaws.get(update);
-    if (flaw === undefined) return;
-    if (flaw !== 'leaks memory') return this.#witness.shows(update);
+    const defect = this.#witness.defects.get(update);
+    if (defect === undefined) return;
+    if (defect !== 'leaks memory') return this.#witness.shows(update);
     const { boots } = this.machine;
     this.#fleet.cluster.clock.after(leakMs, () => {
       const { machine } = this;
@@ -289,14 +289,14 @@ export class Server {
       this.#witness.violate(`${this.id} reboots during its installation`);
     this.#witness.disrupts(this, undefined);
     const next = this.nextKernel;
-    const flaw = this.#witness.flaws.get(next);
+    const defect = this.#witness.defects.get(next);
     if (!this.setUp.hasTrials) {
-      habits.returns = flaw !== 'panics' && flaw !== 'hangs';
+      habits.returns = defect !== 'panics' && defect !== 'hangs';
       if (!habits.returns) this.#start(next);
     } else if (this.loader.trial === running) return;
     else if (this.#untried !== undefined) {
       Object.assign(this.loader, { kept: running, next, trial: next });
-      if (flaw === 'hangs') habits.downMs = resetAfterMs;
+      if (defect === 'hangs') habits.downMs = resetAfterMs;
     } else if (this.#stopped.versions.includes(this.loader.trial ?? '')) delete this.loader.trial;
   }
 
@@ -309,9 +309,9 @@ export class Server {
     delete this.loader.next;
     this.machine.habits.downMs = 10_000;
     this.#witness.boots(this, next);
-    const flaw = this.#witness.flaws.get(next);
-    if (flaw === 'has no network')
+    const defect = this.#witness.defects.get(next);
+    if (defect === 'has no network')
       this.#fleet.cluster.clock.after(0, () => this.machine.cutOff(true));
-    return flaw === 'panics' || flaw === 'hangs' ? kept : next;
+    return defect === 'panics' || defect === 'hangs' ? kept : next;
   }
 }

@@ -9,7 +9,7 @@ import { type Defect, Server, type Witness } from './server.ts';
 export class Site implements Witness {
   readonly fleet: TestFleet;
   readonly servers: Server[] = [];
-  readonly flaws = new Map<string, Defect>();
+  readonly defects = new Map<string, Defect>();
   readonly violations: string[] = [];
   /** What the agents have begun: `web-1 installs nginx=2`, `web-1 reboots`. */
   readonly acts: string[] = [];
@@ -35,8 +35,8 @@ export class Site implements Witness {
     return added;
   }
 
-  release(name: string, version: string, flaw?: Defect): void {
-    if (flaw !== undefined) this.flaws.set(name === 'linux' ? version : `${name}=${version}`, flaw);
+  release(name: string, version: string, defect?: Defect): void {
+    if (defect !== undefined) this.defects.set(name === 'linux' ? version : `${name}=${version}`, defect);
     for (const server of this.servers) server.offer(name, version);
   }
 

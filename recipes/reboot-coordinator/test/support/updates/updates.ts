@@ -57,19 +57,19 @@ class Story {
 
   async #newKernel(): Promise<void> {
     const { site } = this;
-    const [version, flaw] = [`v${++this.#version}`, this.#chance.pick([undefined, ...kernelDefects])];
-    this.#reach(`a kernel that ${flaw ?? 'works'}`);
-    site.release('linux', version, flaw);
+    const [version, defect] = [`v${++this.#version}`, this.#chance.pick([undefined, ...kernelDefects])];
+    this.#reach(`a kernel that ${defect ?? 'works'}`);
+    site.release('linux', version, defect);
     await this.#rollOut();
-    if (flaw === undefined) return;
+    if (defect === undefined) return;
     // The first hosts of two groups may go at the same time.
     const groups = (site.booted.get(version) ?? []).map(({ group }) => group);
     if (new Set(groups).size < groups.length)
-      site.violate(`${groups} have booted ${version}, which ${flaw}`);
+      site.violate(`${groups} have booted ${version}, which ${defect}`);
     for (const { id, machine, isDrained } of site.servers) {
       if (machine.running === version || isDrained)
         site.violate(
-          `${id} has not left ${version}, which ${flaw}: ${brief(await site.fleet.status())}`,
+          `${id} has not left ${version}, which ${defect}: ${brief(await site.fleet.status())}`,
         );
     }
     const isTold = (await site.told('version blocked')).some((row) => row.version === version);
@@ -78,9 +78,9 @@ class Story {
 
   async #newPackage(): Promise<void> {
     const { site } = this;
-    const [version, flaw] = [`${++this.#version}`, this.#chance.pick([undefined, ...packageDefects])];
-    this.#reach(`a package that ${flaw ?? 'works'}`);
-    site.release('nginx', version, flaw);
+    const [version, defect] = [`${++this.#version}`, this.#chance.pick([undefined, ...packageDefects])];
+    this.#reach(`a package that ${defect ?? 'works'}`);
+    site.release('nginx', version, defect);
     await this.#rollOut();
     const broken = site.servers.filter(({ works }) => !works);
     if (new Set(broken.map(({ group }) => group)).size < broken.length)
@@ -125,16 +125,16 @@ class Story {
 
   /** Withdraws bad packages and resumes halted groups. A bad kernel stays installed and blocked. */
   async #repair(): Promise<void> {
-    const { fleet, servers, flaws } = this.site;
+    const { fleet, servers, defects } = this.site;
     for (const { offered, installed } of servers) {
       for (const packages of [offered, installed])
-        if (flaws.has(`nginx=${packages.get('nginx')}`)) packages.delete('nginx');
+        if (defects.has(`nginx=${packages.get('nginx')}`)) packages.delete('nginx');
       if (!offered.has('nginx')) installed.delete('nginx');
     }
     await fleet.pass(60_000);
     const { hosts, stoppedVersions = [] } = await fleet.status();
     // A power failure during a trial boot blocks even a good kernel.
-    for (const { version } of stoppedVersions.filter((one) => !flaws.has(one.version)))
+    for (const { version } of stoppedVersions.filter((one) => !defects.has(one.version)))
       await fleet.run(fleet.operator.resume({ version }));
     for (const { id } of hosts.filter(({ isQuarantined }) => isQuarantined))
       await fleet.run(fleet.operator.resume({ host: id }));

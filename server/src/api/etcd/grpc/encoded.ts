@@ -15,22 +15,22 @@ export interface IncrementalEncoder {
 /** A response that is encoded when sent, so that a queued response holds no copy of its data. */
 export class EncodedResponse {
   readonly #write: () => Uint8Array;
-  readonly inTurns: IncrementalEncoder | undefined;
+  readonly incremental: IncrementalEncoder | undefined;
   /** The estimated number of bytes. */
   readonly size: number;
   #frame: Buffer | undefined;
 
   /** Returns a response that is always encoded incrementally. */
-  static large(inTurns: IncrementalEncoder): EncodedResponse {
+  static large(incremental: IncrementalEncoder): EncodedResponse {
     const refuse = (): never => {
       throw new Error('prepare() was not called');
     };
-    return new EncodedResponse(refuse, inTurns.size, inTurns);
+    return new EncodedResponse(refuse, incremental.size, incremental);
   }
 
-  constructor(write: () => Uint8Array, size = 0, inTurns?: IncrementalEncoder) {
+  constructor(write: () => Uint8Array, size = 0, incremental?: IncrementalEncoder) {
     this.size = size;
-    this.inTurns = inTurns;
+    this.incremental = incremental;
     this.#write = write;
   }
 
@@ -40,7 +40,7 @@ export class EncodedResponse {
 
   /** Encodes the {@link frame} of a large response. */
   async prepare(): Promise<void> {
-    this.#frame ??= await this.inTurns?.frame();
+    this.#frame ??= await this.incremental?.frame();
   }
 
   /** The length-prefixed message, encoded once for all calls that send the response. */

@@ -21,8 +21,8 @@ export interface Call {
 /** Sends the responses of a streaming call. */
 export interface ResponseSink<Output> {
   /** False if the client reads too slowly and further responses would be buffered. */
-  hasRoom(): boolean;
-  onRoom: () => void;
+  canSend(): boolean;
+  onWritable: () => void;
   send(answer: Output | EncodedResponse): void;
   /** Sends an encoded message, given in parts. */
   sendEncoded(...parts: readonly Buffer[]): void;

@@ -42,12 +42,12 @@ export class StreamedCall extends GrpcCall {
 
   protected override release(): void {
     for (const go of this.#onWritable) go();
-    this.#requests?.taker.closed();
+    this.#requests?.handler.closed();
   }
 
   async #runStreaming(method: Method & { kind: 'streaming' }, request: never): Promise<void> {
     for await (const answer of method.run(request, this)) {
-      await this.host.sendQuota.all.room(sizeOf(answer));
+      await this.host.sendQuota.all.capacity(sizeOf(answer));
       // Leaving the loop also ends the generator.
       if (this.isOver) return;
       if (!this.#send(encodeAnswer(method.output, answer))) await this.#waitForDrain();
@@ -56,10 +56,10 @@ export class StreamedCall extends GrpcCall {
   }
 
   #runDuplex(method: Method & { kind: 'duplex' }): void {
-    const resume = (): void => answers.onRoom();
+    const resume = (): void => answers.onWritable();
     const answers: ResponseSink<unknown> = {
-      hasRoom: () => this.#canSend && this.host.sendQuota.all.hasRoom(resume),
-      onRoom: () => {},
+      canSend: () => this.#canSend && this.host.sendQuota.all.canSend(resume),
+      onWritable: () => {},
       send: (answer) => {
         try {
           this.#send(encodeAnswer(method.output, answer));
@@ -73,7 +73,7 @@ export class StreamedCall extends GrpcCall {
     this.#onWritable.add(resume);
     this.#requests = {
       method,
-      taker: method.run(this, answers),
+      handler: method.run(this, answers),
       reader: new MessageReader(this.host.setup.requestBytesMax),
       unread: new GrowableBuffer(),
       hasEnded: false,
@@ -91,7 +91,7 @@ export class StreamedCall extends GrpcCall {
 
   /** Passes the received requests to the handler, one at a time. */
   async #pump(requests: RequestStream): Promise<void> {
-    const { method, taker, reader, unread } = requests;
+    const { method, handler, reader, unread } = requests;
     const { counts } = this.host.setup;
     // Bytes that are held after the call has closed would never be released.
     while (unread.length > 0 && !this.isOver) {
@@ -103,12 +103,12 @@ export class StreamedCall extends GrpcCall {
         await this.#waitForDrain();
         if (this.isOver) return;
         counts.receivedBytes += message.length;
-        await taker.take(decodeRequest(method.input, message));
+        await handler.take(decodeRequest(method.input, message));
       }
       this.stream.consumed(bytes.length);
     }
     requests.isBusy = false;
-    if (requests.hasEnded && !this.isOver) taker.ended();
+    if (requests.hasEnded && !this.isOver) handler.ended();
   }
 
   /** Resolves when more responses can be sent, or when the call is over. */
@@ -179,7 +179,7 @@ export class StreamedCall extends GrpcCall {
 /** The requests of a bidirectional stream, and their handler. */
 interface RequestStream {
   readonly method: Method;
-  readonly taker: RequestHandler<never>;
+  readonly handler: RequestHandler<never>;
   readonly reader: MessageReader;
   readonly unread: GrowableBuffer;
   hasEnded: boolean;

@@ -63,13 +63,13 @@ export class UnaryCall extends GrpcCall {
       this.#quota = sendQuota;
       this.#keep(bytes);
     }
-    if (answer instanceof EncodedResponse && answer.inTurns !== undefined) {
+    if (answer instanceof EncodedResponse && answer.incremental !== undefined) {
       this.#sendLarge(method, answer).catch((error: unknown) => this.fail(error));
     } else this.#send(method, answer);
   }
 
   async #sendLarge(method: Method, answer: EncodedResponse): Promise<void> {
-    await this.host.sendQuota.all.room(answer.size);
+    await this.host.sendQuota.all.capacity(answer.size);
     if (!this.isOver) this.#send(method, answer);
   }
 
@@ -87,7 +87,7 @@ export class UnaryCall extends GrpcCall {
     this.#waiting = undefined;
     // When a connection closes, its first closed stream releases quota to other streams of the same connection.
     if (this.isOver || this.stream.isOver) return;
-    if (answer instanceof EncodedResponse && answer.inTurns !== undefined) {
+    if (answer instanceof EncodedResponse && answer.incremental !== undefined) {
       void this.#writeLarge(method, answer);
     } else this.#writeNow(method, answer);
   }

@@ -11,7 +11,7 @@ import { decodeJson, encodeJson, jsonOfBytes } from './json-codec.ts';
 
 export interface CallSink {
   /** False while the client must read responses before more are written. */
-  readonly hasRoom: boolean;
+  readonly canSend: boolean;
   /** Sends the only response of a unary call. */
   answer(json: string): void;
   /** Sends one response of a stream. */
@@ -88,7 +88,7 @@ export class GatewayCall implements Call {
       this.#setup.counts.receivedBytes += text.length;
       if (method.kind === 'duplex') {
         // Handle no further request until the client has read its responses.
-        if (!this.#sink.hasRoom) await this.#waitForDrain();
+        if (!this.#sink.canSend) await this.#waitForDrain();
         await this.#requests?.take(decodeJson(method.input, text));
       } else if (!this.#hasRun) {
         this.#hasRun = true;
@@ -114,7 +114,7 @@ export class GatewayCall implements Call {
   /** Called when {@link CallSink.canSend} is true again. */
   drained(): void {
     for (const go of this.#onWritable.splice(0)) go();
-    if (!this.#isOver) this.#answers?.onRoom();
+    if (!this.#isOver) this.#answers?.onWritable();
   }
 
   fail(thrown: unknown): void {
@@ -138,10 +138,10 @@ export class GatewayCall implements Call {
     const { unread } = this.#setup;
     const size = sizeOf(answer);
     if (unread.isUsedUp && size >= largeBytes) throw new TableError('too_many_requests');
-    await unread.room(size);
+    await unread.capacity(size);
     if (this.#isOver) return;
-    const inTurns = answer instanceof EncodedResponse ? answer.inTurns : undefined;
-    const json = inTurns ? await inTurns.json() : encodeJson(this.#method.output, answer);
+    const incremental = answer instanceof EncodedResponse ? answer.incremental : undefined;
+    const json = incremental ? await incremental.json() : encodeJson(this.#method.output, answer);
     if (this.#isOver) return;
     this.#finish(grpcCodes.ok);
     this.#setup.counts.sentBytes += json.length;
@@ -162,11 +162,11 @@ export class GatewayCall implements Call {
 
   async #runStreaming(method: Method & { kind: 'streaming' }, request: never): Promise<void> {
     for await (const answer of method.run(request, this)) {
-      await this.#setup.unread.room(sizeOf(answer));
+      await this.#setup.unread.capacity(sizeOf(answer));
       // Returning from the loop also closes the generator.
       if (this.#isOver) return;
       this.#result(encodeJson(method.output, answer));
-      if (!this.#sink.hasRoom) await this.#waitForDrain();
+      if (!this.#sink.canSend) await this.#waitForDrain();
     }
     this.#end();
   }
@@ -182,11 +182,11 @@ export class GatewayCall implements Call {
     };
     const { unread } = this.#setup;
     const resume = (): void => {
-      if (!this.#isOver) answers.onRoom();
+      if (!this.#isOver) answers.onWritable();
     };
     const answers: ResponseSink<unknown> = {
-      hasRoom: () => outlet.hasRoom && unread.hasRoom(resume),
-      onRoom: () => {},
+      canSend: () => outlet.canSend && unread.canSend(resume),
+      onWritable: () => {},
       send: (answer) => send(() => encodeJson(method.output, answer)),
       sendEncoded: (...parts) => send(() => jsonOfBytes(method.output, Buffer.concat(parts))),
       end: (error) => (error === undefined ? this.#end() : this.fail(error)),

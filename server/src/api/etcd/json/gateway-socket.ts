@@ -58,7 +58,7 @@ export class SocketCall implements CallSink {
     this.#call.begin();
   }
 
-  get hasRoom(): boolean {
+  get canSend(): boolean {
     return !this.#isFull;
   }
 

@@ -79,7 +79,7 @@ export class HttpCall implements CallSink {
     });
   }
 
-  get hasRoom(): boolean {
+  get canSend(): boolean {
     return !this.#isFull;
   }
 

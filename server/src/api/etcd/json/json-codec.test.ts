@@ -142,7 +142,7 @@ test('a large range is encoded in several turns to the same JSON', async () => {
   const header = { clusterId: '18446744073709551615', memberId: '2', revision: 3, term: 4 };
   for (const more of [false, true]) {
     const encoded = encodeRange({ kvs, more, count: 5_000 }, header);
-    assert.equal(await encoded.inTurns?.json(), encodeJson(RangeResponseSchema, encoded));
+    assert.equal(await encoded.incremental?.json(), encodeJson(RangeResponseSchema, encoded));
   }
 });
 
@@ -152,7 +152,7 @@ test('long lists of leases and of their keys are encoded in several turns to the
   const lease = { ttl: 0, grantedTtl: 60, keys: ids.map((id) => `key ${id}` as ByteString) };
   const leases = { header: headerOf(header), leases: ids.map((ID) => ({ ID })) };
   const keys = { ID: '-7', TTL: 0n, grantedTTL: 60n, keys: lease.keys.map(arrayOf) };
-  for (const [inTurns, schema, message] of [
+  for (const [incremental, schema, message] of [
     [encodeLeasesInChunks(ids, header), LeaseLeasesResponseSchema, leases],
     [
       encodeLeaseKeysInChunks('-7', lease, header),
@@ -160,8 +160,8 @@ test('long lists of leases and of their keys are encoded in several turns to the
       { ...keys, header: headerOf(header) },
     ],
   ] as const) {
-    assert.equal(await inTurns.json(), encodeJson(schema, message));
+    assert.equal(await incremental.json(), encodeJson(schema, message));
     const bytes = toBinary<DescMessage>(schema, create<DescMessage>(schema, message));
-    assert.deepEqual(await inTurns.frame(), frameOf(bytes));
+    assert.deepEqual(await incremental.frame(), frameOf(bytes));
   }
 });

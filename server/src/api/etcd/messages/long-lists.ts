@@ -32,7 +32,7 @@ interface LongList<Item> {
 
 /** Encodes the response of a large range. */
 export function encodeRangeInChunks({ kvs, more, count }: RangeReply, header: Header): IncrementalEncoder {
-  return inTurns(header, {
+  return incremental(header, {
     items: kvs,
     size: ({ key, value }) => key.length + value.length,
     writeItem: (writer, kv) => writeNested(writer, 2, keyValueMessage, kv),
@@ -48,7 +48,7 @@ export function encodeRangeInChunks({ kvs, more, count }: RangeReply, header: He
 
 /** Encodes the response of Lease.LeaseLeases. */
 export function encodeLeasesInChunks(ids: readonly LeaseId[], header: Header): IncrementalEncoder {
-  return inTurns(header, {
+  return incremental(header, {
     items: ids,
     size: () => 0,
     writeItem: (writer, id) => {
@@ -69,7 +69,7 @@ export function encodeLeaseKeysInChunks(
   header: Header,
 ): IncrementalEncoder {
   const ttlJson = ttl === 0 ? '' : `"TTL":"${ttl}",`;
-  return inTurns<ByteString>(header, {
+  return incremental<ByteString>(header, {
     items: keys,
     size: (key) => key.length,
     writeStart: (writer) => {
@@ -84,7 +84,7 @@ export function encodeLeaseKeysInChunks(
   });
 }
 
-function inTurns<Item>(header: Header, list: LongList<Item>): IncrementalEncoder {
+function incremental<Item>(header: Header, list: LongList<Item>): IncrementalEncoder {
   const { items } = list;
   let size = items.length * itemBytesMax;
   for (const item of items) size += list.size(item);

@@ -61,7 +61,7 @@ export class WaitQueue {
   constructor(service: Service, call: Call, name: ByteString) {
     this.#service = service;
     this.#call = call;
-    this.#caller = service.lastingCaller(call.caller);
+    this.#caller = service.longLivedCaller(call.caller);
     this.#prefix = `${name}/` as ByteString;
   }
 
@@ -102,8 +102,8 @@ export class WaitQueue {
     let isHeld = entry.found !== undefined;
     const turns = new WaitingEntries(this.#service, { staysWithoutLeader: true });
     const { signal } = this.#call;
-    let woken: WakeCallback = () => {};
-    const aborted = (): void => woken(undefined);
+    let onWake: WakeCallback = () => {};
+    const aborted = (): void => onWake(undefined);
     signal.addEventListener('abort', aborted, { once: true });
     const place: Place = {
       key: entry.key,
@@ -114,9 +114,9 @@ export class WaitQueue {
     try {
       for (let linearizable = false; ; linearizable = true) {
         const later = new Promise<number | undefined>((resolve) => {
-          woken = resolve;
+          onWake = resolve;
         });
-        const question = { place, caller: this.#caller, linearizable, woken };
+        const question = { place, caller: this.#caller, linearizable, onWake };
         const { exists, ahead, stamp } = await turns.ask(question);
         if (!exists) throw new GrpcError(grpcCodes.unknown, expired);
         isHeld &&= ahead === undefined;

@@ -77,7 +77,7 @@ class CallWatches implements WatchSink {
     this.#call = call;
     this.#answers = answers;
     this.staysWithoutLeader = call.metadata('hasleader') !== 'true';
-    answers.onRoom = () => {
+    answers.onWritable = () => {
       if (!this.#isOver) this.#watches?.resume();
     };
   }
@@ -231,7 +231,7 @@ class CallWatches implements WatchSink {
   }
 
   ready(): boolean {
-    return this.#answers.hasRoom();
+    return this.#answers.canSend();
   }
 
   events(watchIds: readonly number[], batch: WatchBatch): void {

@@ -25,8 +25,8 @@ export class HttpCall implements CallContext {
         'too many responses are waiting to be read by other clients; try again',
       );
     }
-    const room = this.#unread.room(bytes, () => this.#response.destroyed);
-    if (room !== undefined) return room.then(() => this.#hold(bytes));
+    const capacity = this.#unread.capacity(bytes, () => this.#response.destroyed);
+    if (capacity !== undefined) return capacity.then(() => this.#hold(bytes));
     this.#hold(bytes);
     return undefined;
   }

@@ -48,7 +48,7 @@ export class WatchStreamResponse {
     this.#response = response;
     this.#unread = new UnreadShare(api.unread);
     this.#watches = api.openWatches({
-      ready: () => this.#ready() && api.unread.hasRoom(this.#resume),
+      ready: () => this.#ready() && api.unread.canSend(this.#resume),
       events: (_ids, revision, body) => this.#write(`${this.#id(revision)}data: {`, body, '}\n\n'),
       // Sets the client's last event id without an event.
       progress: (_ids, revision) => this.#write(`: progress\n${this.#id(revision)}\n`),
@@ -182,7 +182,7 @@ export class WatchStreamResponse {
   #scan(read: ScanParams, reason: ResetReason) {
     const { keysOnly = false, minRevision = 0 } = this.#params;
     const options = { keysOnly, minRevision, serializable: reason === 'compacted' };
-    const reserveAnswer = (bytes: number) => this.#api.unread.room(bytes, () => this.#isOver);
+    const reserveAnswer = (bytes: number) => this.#api.unread.capacity(bytes, () => this.#isOver);
     const context = { caller: this.#caller, reserveAnswer };
     return this.#api.call('kv.scan', { ...read, ...options }, context);
   }

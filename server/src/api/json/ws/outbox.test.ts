@@ -64,7 +64,7 @@ function bench(unsentBytesMax = 1000, bytesMax = 1_000_000) {
     turn: new FlushScheduler(),
     budget,
     unsentBytesMax,
-    onRoom: () => rooms.push(outbox.unsentBytes),
+    onWritable: () => rooms.push(outbox.unsentBytes),
   });
   return { sink, budget, rooms, outbox };
 }

@@ -35,7 +35,7 @@ export interface OutboxOptions {
   readonly budget: ByteBudget;
   /** The outbox is full at this many unsent bytes, and writable again at half as many. */
   readonly unsentBytesMax: number;
-  readonly onRoom: () => void;
+  readonly onWritable: () => void;
 }
 
 /** Maximum size of a write and of a frame; longer messages are sent in fragments (RFC 6455, 5.4). */
@@ -136,7 +136,7 @@ export class Outbox {
     this.flush();
     if (this.#full && this.#canSend()) {
       this.#full = false;
-      this.#options.onRoom();
+      this.#options.onWritable();
     }
     if (this.#unsentBytes > 0) return;
     const onEmpty = this.#onEmpty;

@@ -269,7 +269,7 @@ export class ProtocolConnection {
   #openWatches(): ConnectionWatches {
     this.#watches ??= this.#api.openWatches({
       comparesHistory: true,
-      ready: () => this.#outlet.isWritable() && this.#api.unread.hasRoom(this.#resumeWatches),
+      ready: () => this.#outlet.isWritable() && this.#api.unread.canSend(this.#resumeWatches),
       events: (watchIds, _revision, body) => this.#send(formatWatchEvents(watchIds, body)),
       progress: (watchIds, revision) =>
         this.#send(formatNotification('watch.progress', { watchIds, revision })),
@@ -352,7 +352,7 @@ export class ProtocolConnection {
   }
 
   readonly #reserve = (scope: CallScope, bytes: number): Promise<void> | undefined => {
-    const next = () => this.#api.unread.room(bytes, () => this.#closed);
+    const next = () => this.#api.unread.capacity(bytes, () => this.#closed);
     if (this.#reservations.length === 0 && this.#mayBuild()) {
       this.#grant({ scope, bytes, resolve: undefined });
       return next();

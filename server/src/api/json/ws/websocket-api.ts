@@ -166,7 +166,7 @@ class Connection {
       turn: options.turn,
       budget: options.unsent,
       unsentBytesMax: limits.unsentBytesMax,
-      onRoom: () => this.#protocol.drained(),
+      onWritable: () => this.#protocol.drained(),
     });
     this.#protocol = new ProtocolConnection({
       api: options.api,
