@@ -38,7 +38,7 @@ export const modules: readonly ModuleRule[] = [
   // The store's data: keys, requests, watches, users.
   {
     name: 'core/model',
-    files: ['model.ts', 'key-spans.ts', 'schema-keys.ts', 'standing.ts', 'messages'].map(
+    files: ['model.ts', 'key-spans.ts', 'schema-keys.ts', 'queue-position.ts', 'messages'].map(
       (name) => `${core}/${name}`,
     ),
     modules: ['core/base'],
@@ -61,7 +61,7 @@ export const modules: readonly ModuleRule[] = [
   // The only part of the service that uses Node.
   {
     name: 'schema thread',
-    files: ['schema-thread.ts', 'judge.ts', 'cpu-budget.ts'].map(
+    files: ['schema-thread.ts', 'cpu-budget.ts'].map(
       (name) => `server/src/service/schemas/${name}`,
     ),
     modules: ['protocol', 'editing', 'service', 'io'],

@@ -1,7 +1,7 @@
 import { basename } from 'node:path';
 import { guardianArgument } from '@lockstep/client/internal/base';
 import { type Command, CommanderError } from 'commander';
-import { validCommands } from './help/verb-lists.ts';
+import { validCommands } from './help/command-lists.ts';
 import { commandNameIn, type Program, programWith } from './root-command.ts';
 import { withTwoDashes } from './serve/go-flags.ts';
 import {
@@ -14,7 +14,7 @@ import {
   processIo,
   UsageError,
   warn,
-} from './shell/index.ts';
+} from './framework/index.ts';
 
 /** Runs a command line. @returns the exit code; see `exitCodes`. */
 export async function run(args: readonly string[], io: Io): Promise<number> {

@@ -15,10 +15,10 @@ import { keyCommands } from './keys/keys.ts';
 import { lease } from './leases/lease.ts';
 import { lockCommands } from './locks/locks.ts';
 import { reboot } from './reboots/reboot.ts';
-import { localAccess } from './reboots/set-up/local-access.ts';
+import { localAccess } from './reboots/setup/local-access.ts';
 import { type Program, programWith } from './root-command.ts';
 import { serveCommands } from './serve/serve.ts';
-import type { Io } from './shell/index.ts';
+import type { Io } from './framework/index.ts';
 import { snapshot } from './snapshots/snapshot.ts';
 
 const commands = {

@@ -3,8 +3,8 @@
 import { endpointsIn, inDns } from '@lockstep/client/internal/base';
 import { Command, Option } from 'commander';
 import { helpLayout } from './help/layout.ts';
-import type { LocalAccess } from './reboots/set-up/local-access.ts';
-import { childEnvironment } from './shell/child-environment.ts';
+import type { LocalAccess } from './reboots/setup/local-access.ts';
+import { childEnvironment } from './framework/child-environment.ts';
 import {
   addCommands,
   authOf,
@@ -17,7 +17,7 @@ import {
   UsageError,
   type CommandDefinitions,
   withExamples,
-} from './shell/index.ts';
+} from './framework/index.ts';
 
 export const version = '1.4.0';
 const defaultEndpoint = '127.0.0.1:2379';

@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import type { Command } from 'commander';
 import { lockstep } from '../../test/support/command.ts';
 import { buildProgram } from '../src/program.ts';
-import { pathOf } from '../src/shell/commands.ts';
-import { processIo } from '../src/shell/io.ts';
+import { pathOf } from '../src/framework/command-path.ts';
+import { processIo } from '../src/framework/io.ts';
 
 async function script(shell: string): Promise<string> {
   const { stdout, exitCode } = await lockstep(['completion', shell]);

@@ -8,7 +8,7 @@ import { describe, type TestContext, test } from 'node:test';
 import { Auth, Client } from '@lockstep/client';
 import { startMember } from '../../test/support/clients.ts';
 import { lockstep } from '../../test/support/command.ts';
-import { MemberWithCli } from '../../test/support/commanded-member.ts';
+import { MemberWithCli } from '../../test/support/member-with-cli.ts';
 import { turn } from '../../test/support/turn.ts';
 import { assertEnds, assertPrints } from './support/outcomes.ts';
 

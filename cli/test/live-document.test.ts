@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { Auth, Client, LiveDocument, op, pause } from '@lockstep/client';
 import { connect, startMember } from '../../test/support/clients.ts';
 import { lockstep, startLockstep } from '../../test/support/command.ts';
-import { MemberWithCli } from '../../test/support/commanded-member.ts';
+import { MemberWithCli } from '../../test/support/member-with-cli.ts';
 import { warningsOf } from '../../test/support/warnings.ts';
 
 async function start(t) {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { before, describe, type TestContext, test } from 'node:test';
 import { connect } from '../../test/support/clients.ts';
 import { lockstep, type Outcome, startLockstep } from '../../test/support/command.ts';
-import { MemberWithCli } from '../../test/support/commanded-member.ts';
+import { MemberWithCli } from '../../test/support/member-with-cli.ts';
 import { FakeMember } from '../../test/support/fake-member.ts';
 import { assertEnds, rowsOf } from './support/outcomes.ts';
 

@@ -3,9 +3,9 @@ import { test } from 'node:test';
 import type { Command } from 'commander';
 import { lockstep } from '../../test/support/command.ts';
 import { buildProgram } from '../src/program.ts';
-import { pathOf } from '../src/shell/commands.ts';
-import { exitCodes } from '../src/shell/failure.ts';
-import { processIo } from '../src/shell/io.ts';
+import { pathOf } from '../src/framework/command-path.ts';
+import { exitCodes } from '../src/framework/failure.ts';
+import { processIo } from '../src/framework/io.ts';
 
 async function help(...words: string[]): Promise<string> {
   const { stdout, stderr, exitCode } = await lockstep(['help', ...words]);

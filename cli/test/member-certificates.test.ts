@@ -9,16 +9,16 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { createServer } from 'node:tls';
 import { certify, createAuthority, type IssuedCertificate } from '../src/certificates/certificate.ts';
-import { planCertificate } from '../src/cluster/set-up/offered-certificate.ts';
-import { checkOutbound } from '../src/cluster/set-up/peer-check.ts';
-import { parseMemberAddress } from '../src/set-up/member-address.ts';
+import { planCertificate } from '../src/cluster/setup/offered-certificate.ts';
+import { checkOutbound } from '../src/cluster/setup/peer-check.ts';
+import { parseMemberAddress } from '../src/setup/member-address.ts';
 import {
   extendedCertificate,
   memberCertificate,
   namesOf,
   parseTlsSans,
-} from '../src/set-up/member-certificate.ts';
-import { pathsBelow } from '../src/set-up/paths.ts';
+} from '../src/setup/member-certificate.ts';
+import { pathsBelow } from '../src/setup/paths.ts';
 
 const validTo = new Date(Date.now() + 3_600_000);
 const ca = createAuthority('members', validTo);

@@ -16,7 +16,7 @@ import {
 import { openApis } from '../../test/support/apis.ts';
 import { type CommandOptions, lockstep } from '../../test/support/command.ts';
 import { buildProgram } from '../src/program.ts';
-import { processIo } from '../src/shell/io.ts';
+import { processIo } from '../src/framework/io.ts';
 
 const pages = files.filter((file) => file.endsWith('.md') && file !== 'docs/reference/commands.md');
 /** Strings that only begin like a command, or whose subcommand the program fills in. */

@@ -21,7 +21,7 @@ import type { Dialog } from './page/dialog.ts';
 import { OnDemand } from './page/on-demand.ts';
 import { isBelowPath, noteCluster, pageBase } from './page/site.ts';
 import { Toast } from './page/toast.ts';
-import { failureText, textPreview } from './page/wording.ts';
+import { failureText, textPreview } from './page/format.ts';
 import type { FleetBoard } from './reboots/fleet-board.ts';
 import { maskedText } from './values/secrets.ts';
 import { ValueTypes } from './values/value-types.ts';

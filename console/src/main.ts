@@ -5,11 +5,11 @@ import { handOver, takeOver } from './login/handover.ts';
 import type { User } from './login/login-form.ts';
 import { focusLogin } from './login/login-view.ts';
 import { addressOf } from './page/address.ts';
-import { drawWith, redraw } from './page/drawing.ts';
+import { drawWith, redraw } from './page/rendering.ts';
 import { handleKeys } from './page/keyboard.ts';
 import { afterDrawing, fleetView, page, titleOf } from './page/page-view.ts';
 import { clusterLabel, isBelowPath, pageBase } from './page/site.ts';
-import { transferDialogs } from './transfer/start-view.ts';
+import { transferDialogs } from './transfer/open-dialogs.ts';
 
 const root = document.getElementById('console');
 if (root === null) throw new Error('the page has no #console element');

@@ -22,14 +22,14 @@ import { TcpPeerNetwork } from './io/tcp-peer-network.ts';
 import { latestMembers } from './member/bootstrap.ts';
 import type { MemberEvent, MemberEvents } from './member/events.ts';
 import { Member } from './member/member.ts';
-import { handOver } from './member/membership/hand-over.ts';
+import { handOver } from './member/membership/leader-handover.ts';
 import { MemberStore } from './member/store.ts';
 import { MemberService } from './service/member-service.ts';
 import { SchemaThread } from './service/schemas/schema-thread.ts';
 import { openTls, refusalLogger } from './start/certificates.ts';
-import { openCredentials, refuseEtcdDirectory } from './start/check.ts';
-import { type Closers, closeAll, openClientPort, serveClients } from './start/clients.ts';
-import type { DataHost } from './start/data.ts';
+import { openCredentials, refuseEtcdDirectory } from './start/preflight.ts';
+import { type Closers, closeAll, openClientPort, serveClients } from './start/client-port.ts';
+import type { DataHost } from './start/open-data.ts';
 import { enableAuth } from './start/enable-auth.ts';
 import { type Log, type Logger, wrapLogger, openLog, openServeLog } from './start/log.ts';
 import { hasPeers, type ManagedHost } from './start/managed-host.ts';
@@ -41,7 +41,7 @@ import {
   openOwnData,
   prepareReplacement,
   SuccessorError,
-} from './start/succession.ts';
+} from './start/member-replacement.ts';
 import { version } from './version.ts';
 
 export {

@@ -36,7 +36,7 @@ import type {
   WatchRequest,
   WatchSink,
 } from './core/model.ts';
-import type { Place, QueuePosition } from './core/standing.ts';
+import type { Place, QueuePosition } from './core/queue-position.ts';
 import type { RequestTotals, StoreReadings } from './metrics/readings.ts';
 
 export type {

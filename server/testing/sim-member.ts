@@ -4,7 +4,7 @@ import type { Random } from '../src/core/base/random.ts';
 import { openDirectory, type Recovered } from '../src/member/bootstrap.ts';
 import type { MemberEvents } from '../src/member/events.ts';
 import { Member } from '../src/member/member.ts';
-import { handOver } from '../src/member/membership/hand-over.ts';
+import { handOver } from '../src/member/membership/leader-handover.ts';
 import { MemberStore } from '../src/member/store.ts';
 import { MemberService } from '../src/service/member-service.ts';
 import type { Service } from '../src/service/service.ts';

@@ -13,7 +13,7 @@ import {
   peerAddressOf,
   type TestClusterOptions,
 } from './cluster-options.ts';
-import { EventPump } from './pump.ts';
+import { EventPump } from './event-pump.ts';
 import type { Reply, ReplyFilter } from './replies.ts';
 import { type ServiceWrapper, SimMember, type SimWorld } from './sim-member.ts';
 import { SimNetwork } from './sim-network.ts';

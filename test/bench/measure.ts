@@ -15,7 +15,7 @@ import type { Options } from './options.ts';
 import { cpuSeconds, machineCpuSeconds, ownCpuSeconds, residentMebibytes } from './processes.ts';
 import { driverProfile, profileInto } from './profile.ts';
 import { connectionTargets } from './scenarios.ts';
-import { recordShares } from './shares.ts';
+import { recordShares } from './cpu-shares.ts';
 import { keyOf, textOf } from './workload.ts';
 
 /** Kernel threads that write to the disk use less than this; more CPU means that another process is running. */

@@ -1,5 +1,5 @@
 import type { Server } from '../support/server.ts';
-import type { Shares } from './shares.ts';
+import type { Shares } from './cpu-shares.ts';
 
 export type StoreName = 'lockstep' | 'etcd';
 /** `gateway` is an etcd cluster with a Lockstep gateway, at which the clients connect. */

@@ -9,7 +9,7 @@
  */
 import { parseArgs } from 'node:util';
 import { cleanUp } from './processes.ts';
-import { stress } from './waits/burden.ts';
+import { stress } from './waits/stress.ts';
 import { messageOf } from './waits/call.ts';
 import { growth, growthRows } from './waits/growth.ts';
 import { heavyRequests } from './waits/heavy-requests.ts';

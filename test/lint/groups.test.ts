@@ -57,7 +57,7 @@ test('a run without arguments has the main guarantees and every fast file that i
 
 test('the quick run needs neither the Git history nor a registry to build a release', () => {
   const buildsRelease = /from '.*\/released\/(build|version|with-versions)\.ts'/;
-  assert.match(read('recipes/reboot-coordinator/test/stops.test.ts'), buildsRelease);
+  assert.match(read('recipes/reboot-coordinator/test/blocks-and-halts.test.ts'), buildsRelease);
   assert.deepEqual(
     quickTests(sortTests(files)).filter((file) => buildsRelease.test(read(file))),
     [],

@@ -1,4 +1,4 @@
-import { describeFailure } from '../../cli/src/shell/failure.ts';
+import { describeFailure } from '../../cli/src/framework/failure.ts';
 import { type ErrorCode, errorTable, TableError } from '../../client/protocol/errors.ts';
 import {
   AmbiguousError,

@@ -8,7 +8,7 @@ const secondsMax = 1.5;
 export const guarantees: Readonly<Record<string, readonly string[]>> = {
   'a rollout respects its limits, and a bad update stops at the canary': [
     'recipes/reboot-coordinator/test/canary.test.ts',
-    'recipes/reboot-coordinator/test/spares.test.ts',
+    'recipes/reboot-coordinator/test/backend-capacity.test.ts',
     'recipes/reboot-coordinator/test/updates.test.ts',
   ],
   'a lock never has two holders': [

@@ -23,7 +23,7 @@ import { present, type Version } from '../support/versions.ts';
 import { stormGateways } from './gateways/gateway-storm.ts';
 import { rollBackDisk } from './old-disks.ts';
 import type { WorldName } from './sim-options.ts';
-import { makeMistakes } from './slips/operator.ts';
+import { makeMistakes } from './operator-mistakes/operator.ts';
 
 /** Counters of a run, by name. */
 export type WorldReport = Readonly<Record<string, number>>;

@@ -1,7 +1,7 @@
 /** Replaces `@lockstep/server/testing`: the clients of each test cluster connect to gateways, one for each member. */
 
 import { UpstreamAuthentication } from '../../server/src/gateway/authentication.ts';
-import { RestoreDetector } from '../../server/src/gateway/cluster-history.ts';
+import { RestoreDetector } from '../../server/src/gateway/restore-detector.ts';
 import { MemberConnections } from '../../server/src/gateway/member-connections.ts';
 import { GatewayService } from '../../server/src/gateway/service.ts';
 import { UpstreamStore } from '../../server/src/gateway/store.ts';

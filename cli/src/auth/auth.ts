@@ -1,5 +1,5 @@
 import type { Auth, Client } from '@lockstep/client';
-import { type Context, group, show, defineCommand, warnOfDisabledAuth, withClient } from '../shell/index.ts';
+import { type Context, group, show, defineCommand, warnOfDisabledAuth, withClient } from '../framework/index.ts';
 
 export const auth = group({
   name: 'auth',

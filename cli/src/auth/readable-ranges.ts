@@ -6,7 +6,7 @@ import {
   emptyBytes,
   type WireBytes,
 } from '@lockstep/client/protocol';
-import type { Context } from '../shell/index.ts';
+import type { Context } from '../framework/index.ts';
 
 /** A gateway stores its receipts from this byte on, and doesn't let clients read them. */
 const receiptsByte = 0xff;

@@ -1,6 +1,6 @@
 import type { Permission, PermissionKind } from '@lockstep/client';
 import { selection, selectionOptions } from '../keys/selection.ts';
-import { group, printableText, UsageError, defineCommand, warn } from '../shell/index.ts';
+import { group, printableText, UsageError, defineCommand, warn } from '../framework/index.ts';
 import { changePermissions, withAuth } from './auth.ts';
 
 const kinds: readonly PermissionKind[] = ['read', 'write', 'readwrite'];

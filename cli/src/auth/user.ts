@@ -1,4 +1,4 @@
-import { group, newPassword, printableText, UsageError, defineCommand } from '../shell/index.ts';
+import { group, newPassword, printableText, UsageError, defineCommand } from '../framework/index.ts';
 import { changePermissions, withAuth } from './auth.ts';
 
 const passwordOption = {

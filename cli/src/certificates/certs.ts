@@ -1,4 +1,4 @@
-import { group, defineCommand } from '../shell/index.ts';
+import { group, defineCommand } from '../framework/index.ts';
 
 export const certs = group({
   name: 'certs',

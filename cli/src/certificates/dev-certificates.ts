@@ -2,7 +2,7 @@ import { access, mkdir, writeFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { formatAddress, shellQuoted } from '@lockstep/client/internal/base';
-import { UsageError } from '../shell/index.ts';
+import { UsageError } from '../framework/index.ts';
 import { createAuthority, type IssuedCertificate, isHostName, issue } from './certificate.ts';
 
 const dayMs = 24 * 60 * 60 * 1_000;

@@ -10,7 +10,7 @@ import {
   type CommandDefinition,
   defineCommand,
   withClient,
-} from '../shell/index.ts';
+} from '../framework/index.ts';
 import {
   absentNotes,
   type CheckedCluster,
@@ -116,7 +116,7 @@ function hiddenMemberFaults({ members }: CheckedCluster): HealthResult[] {
 
 /** `health --alive`: tells a container engine whether to restart the container. */
 async function checkLiveness({ timeoutMs }: Context): Promise<Answer> {
-  const { whyNotAlive } = await import('../shell/alive.ts');
+  const { whyNotAlive } = await import('../framework/liveness.ts');
   const reason = await whyNotAlive(timeoutMs);
   if (reason === undefined) return { text: 'alive\n' };
   return { text: '', warnings: [reason], exitCode: exitCodes.refused };

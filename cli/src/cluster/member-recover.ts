@@ -1,4 +1,4 @@
-import { pluralize, exitCodes, defineCommand, warn } from '../shell/index.ts';
+import { pluralize, exitCodes, defineCommand, warn } from '../framework/index.ts';
 import { bumpOf, bumpOption } from '../snapshots/restore.ts';
 
 export const recover = defineCommand({

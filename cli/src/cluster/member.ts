@@ -1,9 +1,9 @@
 import type { Members } from '@lockstep/client';
 import type { MemberInfo } from '@lockstep/client/protocol';
-import { type Context, group, UsageError, defineCommand, warn, withClient } from '../shell/index.ts';
+import { type Context, group, UsageError, defineCommand, warn, withClient } from '../framework/index.ts';
 import { recover } from './member-recover.ts';
 import { writes } from './member-writes.ts';
-import { setupCommands } from './set-up/verbs.ts';
+import { setupCommands } from './setup/commands.ts';
 
 const peerAddressOption = {
   '--peer-address <host:port>': {
@@ -173,8 +173,8 @@ lockstep member remove 127.0.0.1:4014`,
 
 /** Updates the file from `member init`, where health checks and backups get their endpoints. */
 async function forget({ io }: Context, { peerAddress }: MemberInfo): Promise<string[]> {
-  const { thisMachine } = await import('../set-up/machine.ts');
-  const { forgetEndpoint } = await import('../set-up/admin-file.ts');
+  const { thisMachine } = await import('../setup/machine.ts');
+  const { forgetEndpoint } = await import('../setup/admin-file.ts');
   const machine = thisMachine(io.env);
   const isForgotten = await forgetEndpoint(machine, peerAddress).catch((error: Error) => {
     warn(io, `could not update ${machine.paths.admin}: ${error.message}`);

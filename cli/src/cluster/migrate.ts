@@ -6,7 +6,7 @@ import {
   readTlsFiles,
   UsageError,
   defineCommand,
-} from '../shell/index.ts';
+} from '../framework/index.ts';
 
 const migrateOptions = {
   '--from <list>': 'etcd endpoints to copy from, as comma-separated host:port',

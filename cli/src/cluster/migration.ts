@@ -22,7 +22,7 @@ import {
   warn,
   withClient,
   withPassword,
-} from '../shell/index.ts';
+} from '../framework/index.ts';
 import { clusterToCheck } from './status.ts';
 
 interface MigrationPlan {

@@ -11,7 +11,7 @@ import {
   defineCommand,
   warn,
   withClient,
-} from '../shell/index.ts';
+} from '../framework/index.ts';
 
 interface Row {
   readonly endpoint: string;

@@ -1,7 +1,7 @@
 /** Options shared by the commands that show a diff and then apply it. */
 
 import type { Range } from '@lockstep/editing';
-import { type OptionsOf, shellWord, UsageError } from '../shell/index.ts';
+import { type OptionsOf, shellWord, UsageError } from '../framework/index.ts';
 
 export const applyOptions = {
   '--yes': 'write without asking for confirmation; required in scripts',

@@ -24,10 +24,10 @@ import {
   textOf,
   warn,
   withClient,
-} from '../shell/index.ts';
+} from '../framework/index.ts';
 import { type ApplyOptions, revertOperands } from './apply-options.ts';
 import { checkSchemas } from './schema-check.ts';
-import { valueRows } from './shown-values.ts';
+import { valueRows } from './value-diff.ts';
 
 /**
  * Shows how a range of keys differs from its target, and writes the differences after a confirmation.

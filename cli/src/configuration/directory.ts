@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { reservedStart } from '@lockstep/client/internal';
 import { shortList, type RequestLimits, type Target, type TargetPair, valueBytesMax } from '@lockstep/editing';
 import { directoriesOf, nameFault } from '../files/file-names.ts';
-import { printable, printableText, textOf, UsageError } from '../shell/index.ts';
+import { printable, printableText, textOf, UsageError } from '../framework/index.ts';
 
 export interface DirectoryOptions {
   /** Include hidden files and editor backups. */

@@ -1,4 +1,4 @@
-import { repeated, UsageError } from '../shell/index.ts';
+import { repeated, UsageError } from '../framework/index.ts';
 
 /** The options of `export` and `files` for an env file. */
 export const envOptions = {

@@ -8,7 +8,7 @@ import {
   UsageError,
   defineCommand,
   withClient,
-} from '../shell/index.ts';
+} from '../framework/index.ts';
 
 /** The members archive an hour of history, and then write a whole snapshot. */
 const workMsMax = 300_000;

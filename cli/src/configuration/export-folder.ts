@@ -13,7 +13,7 @@ import {
   UsageError,
   warn,
   withClient,
-} from '../shell/index.ts';
+} from '../framework/index.ts';
 import type { EnvChoices } from './env-options.ts';
 
 /** Writes the document that the keys of a folder make up. */

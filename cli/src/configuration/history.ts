@@ -1,5 +1,5 @@
 import type { ChangesReply } from '@lockstep/client';
-import { exitCodes, shellWord, show, defineCommand, wholeNumber, withClient } from '../shell/index.ts';
+import { exitCodes, shellWord, show, defineCommand, wholeNumber, withClient } from '../framework/index.ts';
 import { revertOperands } from './apply-options.ts';
 
 export const history = defineCommand({
@@ -26,7 +26,7 @@ lockstep history app/ --prefix --limit 5`,
     const limit = wholeNumber(given ?? '20', '--limit', 1);
     const selector = prefix ? { prefix: key } : { key };
     const { KeyHistory } = await import('@lockstep/client');
-    const { changeLines } = await import('./shown-values.ts');
+    const { changeLines } = await import('./value-diff.ts');
     const reply = await withClient(context, (client) =>
       new KeyHistory(client).changes(selector, { limit, keysOnly }),
     );

@@ -12,7 +12,7 @@ import {
   textOf,
   UsageError,
   warn,
-} from '../shell/index.ts';
+} from '../framework/index.ts';
 import { apply } from './apply.ts';
 import type { ApplyOptions } from './apply-options.ts';
 import { Directory, type DirectoryOptions } from './directory.ts';

@@ -3,7 +3,7 @@ import { folderPrefix, foldersAbove } from '@lockstep/client/internal';
 import { schemaKeyStart } from '@lockstep/client/protocol';
 import { type Comparison, keyIn, shortList, type Range } from '@lockstep/editing';
 import { ForgottenError, revertComparison } from '@lockstep/editing/moves';
-import { type Context, printable, printableText, withClient } from '../shell/index.ts';
+import { type Context, printable, printableText, withClient } from '../framework/index.ts';
 import { apply } from './apply.ts';
 import { type ApplyOptions, revertOperands } from './apply-options.ts';
 

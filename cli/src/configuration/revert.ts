@@ -1,6 +1,6 @@
-import { UsageError, defineCommand, wholeNumber } from '../shell/index.ts';
+import { UsageError, defineCommand, wholeNumber } from '../framework/index.ts';
 import { applyOptions, checkApplyOptions, guardHelp } from './apply-options.ts';
-import { pastTime } from './moment.ts';
+import { pastTime } from './past-time.ts';
 import type { RevertPoint } from './revert-keys.ts';
 
 export const revert = defineCommand({

@@ -10,7 +10,7 @@ import {
 } from '@lockstep/client/protocol';
 import { type Change, newValues, type Plan, startOf } from '@lockstep/editing';
 import type { SchemaJob } from '@lockstep/server/internal';
-import { printable, printableText, textOf } from '../shell/index.ts';
+import { printable, printableText, textOf } from '../framework/index.ts';
 
 type Checked = Pick<KeyValue, 'keyBytes' | 'valueBytes'> & Pick<SchemaJob, 'isNewSchema'>;
 

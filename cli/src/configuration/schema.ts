@@ -8,7 +8,7 @@ import {
   defineCommand,
   warn,
   withClient,
-} from '../shell/index.ts';
+} from '../framework/index.ts';
 
 /** The cluster version from which members enforce schemas. A gateway to an etcd reports 0. */
 const enforcedSince = 5;

@@ -11,7 +11,7 @@ import {
   show,
   untilStopped,
   type WaitTime,
-} from '../shell/index.ts';
+} from '../framework/index.ts';
 
 interface Candidate {
   readonly name: string;

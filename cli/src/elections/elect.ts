@@ -1,6 +1,6 @@
 import { checkedOperands } from '../locks/acquire-options.ts';
 import { lockTimes } from '../locks/lock-times.ts';
-import { operandsOf, ourIdentity, UsageError, defineCommand, waitTime } from '../shell/index.ts';
+import { operandsOf, ourIdentity, UsageError, defineCommand, waitTime } from '../framework/index.ts';
 
 export const elect = defineCommand({
   usage: 'elect <name> [value] [command...]',

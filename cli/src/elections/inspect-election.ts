@@ -1,6 +1,6 @@
 import type { ElectionCandidate, ElectionState } from '@lockstep/election';
 import { holderCell, holderName } from '../locks/holder-name.ts';
-import { printable, defineCommand, withClient } from '../shell/index.ts';
+import { printable, defineCommand, withClient } from '../framework/index.ts';
 
 export const inspectElection = defineCommand({
   usage: 'election <name>',

@@ -1,6 +1,6 @@
 import { reservedStart } from '@lockstep/client/internal';
 import { byAge, isValue, type Layout, type NamedValue } from '@lockstep/editing';
-import { printable } from '../shell/index.ts';
+import { printable } from '../framework/index.ts';
 
 /** The limit of Linux and macOS. */
 const nameBytesMax = 255;

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf } from '@lockstep/client/internal/base';
-import { UsageError } from '../shell/index.ts';
+import { UsageError } from '../framework/index.ts';
 import { replaceSharedFile } from './atomic-file.ts';
 import { isSource, type Source } from './data-loss.ts';
 import { nameFault } from './file-names.ts';

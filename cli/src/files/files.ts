@@ -1,7 +1,7 @@
 import { documentFormats } from '@lockstep/editing/formats';
 import { envChoices, envOptions } from '../configuration/env-options.ts';
 import { hookOptions, hookPolicy } from '../hook/hook-options.ts';
-import { operandsOf, UsageError, defineCommand } from '../shell/index.ts';
+import { operandsOf, UsageError, defineCommand } from '../framework/index.ts';
 
 export const files = defineCommand({
   usage: 'files <prefix> <path> [command...]',

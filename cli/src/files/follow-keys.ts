@@ -27,7 +27,7 @@ import type { FileOptions, Shape } from '@lockstep/editing/write';
 import { HookCommand } from '../hook/hook-command.ts';
 import type { HookPolicy } from '../hook/hook-options.ts';
 import { type Run, RunQueue } from '../hook/run-queue.ts';
-import { signalCode } from '../shell/child-process.ts';
+import { signalCode } from '../framework/child-process.ts';
 import {
   type Context,
   describeFailure,
@@ -39,7 +39,7 @@ import {
   UsageError,
   untilStopped,
   warn,
-} from '../shell/index.ts';
+} from '../framework/index.ts';
 import {
   emptiedFolder,
   type ContentLevel,

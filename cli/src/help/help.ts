@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
-import { exitCodes, programOf, UsageError, defineCommand } from '../shell/index.ts';
+import { exitCodes, programOf, UsageError, defineCommand } from '../framework/index.ts';
 import { topics } from './topics.ts';
-import { validCommands } from './verb-lists.ts';
+import { validCommands } from './command-lists.ts';
 
 export const helpCommands = [
   defineCommand({

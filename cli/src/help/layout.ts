@@ -1,7 +1,7 @@
 /** Changes commander's layout of the help. */
 
 import { type Argument, type Command, Help, type HelpConfiguration, type Option } from 'commander';
-import { firstSections, groupSections } from './verb-lists.ts';
+import { firstSections, groupSections } from './command-lists.ts';
 
 export const helpLayout: HelpConfiguration = {
   optionDescription: descriptionOf,

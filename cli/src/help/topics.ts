@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { commandsTopic } from './verb-lists.ts';
+import { commandsTopic } from './command-lists.ts';
 
 /** What `lockstep help NAME` prints if NAME is not a command. */
 export const topics: Readonly<Record<string, (program: Command) => string>> = {

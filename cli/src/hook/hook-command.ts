@@ -1,5 +1,5 @@
 import { exitText, ProcessGroup } from '@lockstep/client/internal/node';
-import { type Io, type StopSignal, warn } from '../shell/io.ts';
+import { type Io, type StopSignal, warn } from '../framework/io.ts';
 
 const reminderMs = 30_000;
 

@@ -1,4 +1,4 @@
-import { durationMs, type OptionsOf, UsageError } from '../shell/index.ts';
+import { durationMs, type OptionsOf, UsageError } from '../framework/index.ts';
 
 export const hookOptions = {
   '--settle <duration>':

@@ -8,7 +8,7 @@ import {
   defineCommand,
   warn,
   withClient,
-} from '../shell/index.ts';
+} from '../framework/index.ts';
 
 // Not a command group, because "run" on its own is a prefix, as in 1.0.
 export const jobs = defineCommand({
@@ -78,7 +78,7 @@ const jobActions: Readonly<Record<string, JobAction>> = {
   async pause(client, name, { io }) {
     const { pauseJob } = await import('@lockstep/election');
     const pause = await pauseJob(client, name);
-    const { ignoredText } = await import('./job-texts.ts');
+    const { ignoredText } = await import('./job-output.ts');
     const ignored = ignoredText(pause);
     if (ignored !== undefined) warn(io, ignored);
     return { line: 'paused', facts: { pause } };
@@ -121,7 +121,7 @@ function jobActionOf(word: string): JobAction {
 
 async function list(context: Context, prefix: string, check: boolean): Promise<Answer> {
   const found = await withClient(context, (client) => readableJobs(client, prefix));
-  const { checkAnswer, listAnswer } = await import('./job-texts.ts');
+  const { checkAnswer, listAnswer } = await import('./job-output.ts');
   if (check) return checkAnswer(found, prefix);
   const isUnmatched = found.length === 0 && prefix !== '';
   const hint = Object.hasOwn(jobActions, prefix)

@@ -7,7 +7,7 @@ import {
   defineCommand,
   warn,
   withClient,
-} from '../shell/index.ts';
+} from '../framework/index.ts';
 import { delOptions } from './key-options.ts';
 import { deleteLines, omissionNotes } from './reply-lines.ts';
 import { noMatchNotes, selection } from './selection.ts';

@@ -11,7 +11,7 @@ import {
   defineCommand,
   warn,
   withClient,
-} from '../shell/index.ts';
+} from '../framework/index.ts';
 import { type GetOptions, getOptions, rangeOptions } from './key-options.ts';
 import { getLines } from './reply-lines.ts';
 import { noMatchNotes, selection } from './selection.ts';

@@ -7,7 +7,7 @@ import type {
   SortTarget,
 } from '@lockstep/client';
 import { leaseId } from '../leases/lease-id.ts';
-import { type OptionsOf, UsageError, wholeNumber } from '../shell/index.ts';
+import { type OptionsOf, UsageError, wholeNumber } from '../framework/index.ts';
 import { selectionOptions } from './selection.ts';
 
 export const putOptions = {

@@ -1,5 +1,5 @@
 import type { WatchMark } from '@lockstep/client';
-import { type Io, warn } from '../shell/index.ts';
+import { type Io, warn } from '../framework/index.ts';
 
 export function warnIfReplaced(io: Io, item: WatchMark | { readonly type: 'events' }): void {
   if (item.type !== 'relisted' || item.reset === undefined) return;

@@ -1,5 +1,5 @@
 import type { DeleteReply, KeyValue, PutReply, RangeReply, WatchBatch } from '@lockstep/client';
-import { coloursOf, type Io, lines } from '../shell/index.ts';
+import { coloursOf, type Io, lines } from '../framework/index.ts';
 import type { GetOptions } from './key-options.ts';
 
 /** Returns the raw key and the raw value, each on a line. */

@@ -1,5 +1,5 @@
 import type { Bytes, WatchSelector } from '@lockstep/client';
-import { type Io, type OptionsOf, UsageError } from '../shell/index.ts';
+import { type Io, type OptionsOf, UsageError } from '../framework/index.ts';
 
 export const selectionOptions = {
   '--prefix': 'select all keys with this prefix',

@@ -11,7 +11,7 @@ import {
 import { arrayFromBytes, type ByteString } from '@lockstep/client/protocol';
 import { Command, CommanderError } from 'commander';
 import { leaseId } from '../leases/lease-id.ts';
-import { addOptions, UsageError } from '../shell/index.ts';
+import { addOptions, UsageError } from '../framework/index.ts';
 import {
   checkedPutOptions,
   type DelOptions,

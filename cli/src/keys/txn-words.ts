@@ -1,5 +1,5 @@
 import { arrayFromBytes, type ByteString, bytesFromArray } from '@lockstep/client/protocol';
-import { UsageError } from '../shell/index.ts';
+import { UsageError } from '../framework/index.ts';
 
 const escapes: Readonly<Record<string, string>> = {
   a: '\x07',

@@ -13,7 +13,7 @@ import {
   defineCommand,
   warn,
   wholeNumber,
-} from '../shell/index.ts';
+} from '../framework/index.ts';
 import { warnIfReplaced } from './replaced-store.ts';
 import { watchLines } from './reply-lines.ts';
 import { isFolderName, selection, selectionOptions } from './selection.ts';

@@ -1,4 +1,4 @@
-import { UsageError } from '../shell/index.ts';
+import { UsageError } from '../framework/index.ts';
 
 /**
  * Accepts decimal ids, as lockstep prints them, and hexadecimal ids with 0x. etcdctl prints hexadecimal ids without 0x.

@@ -9,7 +9,7 @@ import {
   defineCommand,
   wholeNumber,
   withClient,
-} from '../shell/index.ts';
+} from '../framework/index.ts';
 import { leaseId } from './lease-id.ts';
 
 export const lease = group({

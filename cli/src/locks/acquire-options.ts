@@ -6,7 +6,7 @@ import {
   UsageError,
   type WaitTime,
   waitTime,
-} from '../shell/index.ts';
+} from '../framework/index.ts';
 import { type LockTimes, lockTimes } from './lock-times.ts';
 
 export const ttlDefault = 10;

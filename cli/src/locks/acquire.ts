@@ -7,10 +7,10 @@ import {
 } from '@lockstep/client';
 import type { Lock, Lockable } from '@lockstep/locks';
 import { queueOfEntry } from '@lockstep/locks/internal';
-import { type Context, exitCodes, warn } from '../shell/index.ts';
+import { type Context, exitCodes, warn } from '../framework/index.ts';
 import type { AcquireRequest } from './acquire-options.ts';
-import { FirstStart, type StartLimit } from './first-start.ts';
-import type { HeldKind } from './held-command.ts';
+import { FirstStart, type StartLimit } from './once-within.ts';
+import type { HeldKind } from './locked-command.ts';
 import { hold, NotFree, reasonOf, type StopHandling, waitAndHold } from './hold.ts';
 import { startProblemOf } from './startable.ts';
 import { stayInQueue } from './stay-in-queue.ts';

@@ -10,7 +10,7 @@ import {
 import { LockQueues } from '@lockstep/locks/internal/lock-queues';
 import type { QueueId } from '@lockstep/locks/internal/name';
 import { readableRanges } from '../auth/readable-ranges.ts';
-import { type Answer, type Context, printableText } from '../shell/index.ts';
+import { type Answer, type Context, printableText } from '../framework/index.ts';
 import { holderName } from './holder-name.ts';
 
 const concurrentReads = 50;

@@ -1,6 +1,6 @@
 import { closeSync, constants, openSync } from 'node:fs';
 import { isatty } from 'node:tty';
-import type { Io } from '../shell/index.ts';
+import type { Io } from '../framework/index.ts';
 
 /** The SIGHUP of a terminal can arrive shortly before or after the terminal is gone. */
 const closingMs = 1_000;

@@ -4,7 +4,7 @@ import { messageOf } from '@lockstep/client/internal/base';
 import { Guardian } from '@lockstep/client/internal/node';
 import type { Lock } from '@lockstep/locks';
 import { detectLoss } from '@lockstep/locks/internal';
-import { signalCode } from '../shell/child-process.ts';
+import { signalCode } from '../framework/child-process.ts';
 import {
   type Context,
   describeFailure,
@@ -15,11 +15,11 @@ import {
   stopSignals,
   warn,
   withClient,
-} from '../shell/index.ts';
-import { cliScript } from '../shell/own-command.ts';
-import { AlreadyStarted, type FirstStart } from './first-start.ts';
+} from '../framework/index.ts';
+import { cliScript } from '../framework/cli-invocation.ts';
+import { AlreadyStarted, type FirstStart } from './once-within.ts';
 import { onHangUp } from './hang-up.ts';
-import { LockedCommand, type HeldKind, lockEnvironment } from './held-command.ts';
+import { LockedCommand, type HeldKind, lockEnvironment } from './locked-command.ts';
 import { GraceWindow } from './lock-times.ts';
 
 /** What happens when this process is asked to stop, or dies. */

@@ -1,5 +1,5 @@
 import type { LockHolder } from '@lockstep/locks';
-import { printable } from '../shell/index.ts';
+import { printable } from '../framework/index.ts';
 
 /** Escapes the name, because any client can write control characters into it. */
 export function holderName({

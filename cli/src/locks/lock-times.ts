@@ -1,4 +1,4 @@
-import { durationMs, UsageError } from '../shell/index.ts';
+import { durationMs, UsageError } from '../framework/index.ts';
 
 export interface LockTimeOptions {
   readonly ttl: string;

@@ -1,4 +1,4 @@
-import { durationMs, operandsOf, rawArgsOf, UsageError, defineCommand, warn } from '../shell/index.ts';
+import { durationMs, operandsOf, rawArgsOf, UsageError, defineCommand, warn } from '../framework/index.ts';
 import {
   type AcquireRequest,
   acquireOptions,
@@ -6,7 +6,7 @@ import {
   checkedOperands,
   ttlDefault,
 } from './acquire-options.ts';
-import type { StartLimit } from './first-start.ts';
+import type { StartLimit } from './once-within.ts';
 import { holderName } from './holder-name.ts';
 import { inspect } from './inspect.ts';
 import { semaphore } from './semaphore.ts';

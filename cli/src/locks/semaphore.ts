@@ -1,5 +1,5 @@
 import type { SemaphoreState } from '@lockstep/locks';
-import { group, operandsOf, printable, defineCommand, wholeNumber, withClient } from '../shell/index.ts';
+import { group, operandsOf, printable, defineCommand, wholeNumber, withClient } from '../framework/index.ts';
 import { acquireOptions, acquireRequest, checkedOperands } from './acquire-options.ts';
 import { holderName } from './holder-name.ts';
 

@@ -1,7 +1,7 @@
 /** Checks whether this host could start a command, without starting it. */
 import { access, constants, open, stat } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
-import type { Io } from '../shell/io.ts';
+import type { Io } from '../framework/io.ts';
 
 /** Where Node searches if PATH is unset. */
 const pathDefault = '/usr/bin:/bin';

@@ -1,6 +1,6 @@
 import { type Client, DeniedError, LeaseLostError, pause } from '@lockstep/client';
 import { isOutage, RightsGap } from '@lockstep/locks/internal';
-import { type Io, warn } from '../shell/index.ts';
+import { type Io, warn } from '../framework/index.ts';
 
 const retryMs = 500;
 

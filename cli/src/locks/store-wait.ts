@@ -1,6 +1,6 @@
 import { type CallOptions, type Client, pause } from '@lockstep/client';
 import { isOutage } from '@lockstep/locks/internal';
-import { type Context, warn } from '../shell/index.ts';
+import { type Context, warn } from '../framework/index.ts';
 
 const retryMs = 500;
 /** A shorter --wait would report a slow connection as a store that does not answer. */

@@ -10,7 +10,7 @@ import {
   warn,
   wholeNumber,
   withClient,
-} from '../shell/index.ts';
+} from '../framework/index.ts';
 import { holderName } from './holder-name.ts';
 
 export const unlock = defineCommand({

@@ -1,6 +1,6 @@
-import type { Context } from '../shell/context.ts';
-import { exitCodes } from '../shell/failure.ts';
-import { type Io, print, warn } from '../shell/io.ts';
+import type { Context } from '../framework/context.ts';
+import { exitCodes } from '../framework/failure.ts';
+import { type Io, print, warn } from '../framework/io.ts';
 
 /**
  * What a command prints in each `--output` format. A function is called only if its format is

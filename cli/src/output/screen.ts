@@ -1,4 +1,4 @@
-import type { Io } from '../shell/io.ts';
+import type { Io } from '../framework/io.ts';
 
 const rowsDefault = 24;
 

@@ -1,5 +1,5 @@
-import type { Io } from '../shell/io.ts';
-import { coloursOf } from './colours.ts';
+import type { Io } from '../framework/io.ts';
+import { coloursOf } from './colors.ts';
 import { cellWidths, frameColumns, naturalWidths } from './column-widths.ts';
 
 /**

@@ -12,7 +12,7 @@ import {
   untilStopped,
   defineCommand,
   wholeNumber,
-} from '../shell/index.ts';
+} from '../framework/index.ts';
 import { operatorOf, withOperator } from './operator.ts';
 
 export const history = defineCommand({

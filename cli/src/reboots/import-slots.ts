@@ -11,7 +11,7 @@ import {
   printableText,
   readFileArgument,
   UsageError,
-} from '../shell/index.ts';
+} from '../framework/index.ts';
 import { withOperator } from './operator.ts';
 import { orUsageError } from './usage-errors.ts';
 

@@ -1,6 +1,6 @@
 import type { Client } from '@lockstep/client';
 import type { Operator } from '@lockstep/reboot-coordinator';
-import { type Context, ourName, withClient } from '../shell/index.ts';
+import { type Context, ourName, withClient } from '../framework/index.ts';
 
 export function withOperator<Result>(
   context: Context,

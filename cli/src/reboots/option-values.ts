@@ -1,7 +1,7 @@
 /** Parses option values that several commands share. */
 
 import { InvalidArgumentError } from 'commander';
-import { durationMs, UsageError } from '../shell/index.ts';
+import { durationMs, UsageError } from '../framework/index.ts';
 
 /**
  * Otherwise the last value would win, and the caller would assume that the others were applied too.

@@ -1,13 +1,13 @@
-import { group } from '../shell/index.ts';
+import { group } from '../framework/index.ts';
 import { agent, endTrialBoots } from './agent/agent.ts';
 import { agentRole } from './agent/agent-role.ts';
 import { fleetlock } from './fleetlock/fleetlock.ts';
 import { serve } from './fleetlock/serve.ts';
 import { history } from './history.ts';
 import { importCommand } from './import.ts';
-import { operatorCommands } from './orders.ts';
+import { operatorCommands } from './operator-commands.ts';
 import { fleet, groups } from './policies/policies.ts';
-import { setupCommands } from './set-up/set-up.ts';
+import { setupCommands } from './setup/setup.ts';
 import { statusCommands } from './status/status.ts';
 
 export const reboot = group({

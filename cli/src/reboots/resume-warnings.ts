@@ -1,7 +1,7 @@
 /** Warns about what a resume lifted or left in place that the operator may not expect. */
 import type { FleetStatus, GroupStatus, HostStatus } from '@lockstep/reboot-coordinator';
 import { orderText } from '@lockstep/reboot-coordinator/internal/description';
-import { type Io, printableText, warn } from '../shell/index.ts';
+import { type Io, printableText, warn } from '../framework/index.ts';
 
 type GroupOrFleet = 'fleet' | { readonly group: string };
 

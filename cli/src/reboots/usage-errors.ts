@@ -1,5 +1,5 @@
 import { PolicyError } from '@lockstep/reboot-coordinator/policy';
-import { UsageError } from '../shell/index.ts';
+import { UsageError } from '../framework/index.ts';
 
 /** Converts a PolicyError to a UsageError. */
 export function orUsageError<Result>(run: () => Result, flag?: string): Result {

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import type { GatewayConfig, MemberConfig } from '@lockstep/server/internal/config';
-import { type Io, warn } from '../shell/index.ts';
+import { type Io, warn } from '../framework/index.ts';
 import type { GivenMember } from './member-config.ts';
 
 /** `serve --check`: checks the files of a member and returns what the member would do. @throws Error */

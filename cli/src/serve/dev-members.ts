@@ -1,4 +1,4 @@
-import { UsageError } from '../shell/index.ts';
+import { UsageError } from '../framework/index.ts';
 
 export interface PlannedMember {
   readonly name: string;

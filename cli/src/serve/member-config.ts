@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { messageOf } from '@lockstep/client/internal/base';
 import type { FileSettings, GatewayConfig, MemberConfig } from '@lockstep/server/internal/config';
 import type { MergedSettings } from '@lockstep/server/internal/etcd-settings';
-import { type Io, UsageError } from '../shell/index.ts';
+import { type Io, UsageError } from '../framework/index.ts';
 
 /** One option for each setting of a member, `config` for the YAML file, and `check`. */
 export type MemberOptions = Readonly<

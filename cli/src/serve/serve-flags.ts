@@ -1,4 +1,4 @@
-import { type OptionRow, underHeading } from '../shell/index.ts';
+import { type OptionRow, underHeading } from '../framework/index.ts';
 
 /** One flag for each setting of a member. */
 export const serveFlags: Readonly<Record<string, OptionRow>> = {

@@ -5,7 +5,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { Maintenance, UnavailableError } from '@lockstep/client';
 import { messageOf } from '@lockstep/client/internal/base';
 import { syncDirectory } from '@lockstep/client/internal/node';
-import { type Context, warn, withClient } from '../shell/index.ts';
+import { type Context, warn, withClient } from '../framework/index.ts';
 import { byteCount, hexHash } from './byte-count.ts';
 
 const noQuorum: ReadonlySet<unknown> = new Set(['no_leader', 'deadline_exceeded']);

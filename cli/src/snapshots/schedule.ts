@@ -4,7 +4,7 @@ import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Maintenance } from '@lockstep/client';
 import pRetry from 'p-retry';
-import { serveLiveness } from '../shell/alive.ts';
+import { serveLiveness } from '../framework/liveness.ts';
 import {
   type Context,
   pluralize,
@@ -13,7 +13,7 @@ import {
   warn,
   withClient,
   withPassword,
-} from '../shell/index.ts';
+} from '../framework/index.ts';
 import { byteCount, hexHash } from './byte-count.ts';
 import { deleteOld, scheduledBackups, backupNamePattern, backupsWithLostWrites } from './retention.ts';
 import {

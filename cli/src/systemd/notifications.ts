@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { readdirSync, readlinkSync, writeSync } from 'node:fs';
-import { type Io, warn } from '../shell/index.ts';
+import { type Io, warn } from '../framework/index.ts';
 
 type State = 'READY=1' | 'STOPPING=1' | 'WATCHDOG=1';
 

@@ -2,8 +2,8 @@ import { type ByteString, bytesFromText, emptyBytes } from '@lockstep/client/pro
 import { html, nothing, type TemplateResult } from 'lit-html';
 import type { Console } from '../console.ts';
 import type { Dialog } from '../page/dialog.ts';
-import { clusterTag, fault, readOnlyText, inputValueOf } from '../page/parts.ts';
-import { failureText, nameText } from '../page/wording.ts';
+import { clusterTag, fault, readOnlyText, inputValueOf } from '../page/widgets.ts';
+import { failureText, nameText } from '../page/format.ts';
 import { type Action, isSameConfirmation } from './action.ts';
 import { actionKey } from './action-log.ts';
 

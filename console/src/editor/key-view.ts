@@ -9,11 +9,11 @@ import { historySection } from '../history/history-view.ts';
 import { changeKindOf } from '../history/key-change.ts';
 import { lockWarning } from '../locks/lock-warning.ts';
 import { type Address, folderOf, fragmentOf, keyAddress, viewAddress } from '../page/address.ts';
-import { focus } from '../page/drawing.ts';
+import { focus } from '../page/rendering.ts';
 import { icon } from '../page/icons.ts';
-import { fault, readOnlyTag, toolButton, writeButton, writeInfo } from '../page/parts.ts';
-import { bytesText, countText, keyText } from '../page/wording.ts';
-import { startRestore, startTransfer } from '../transfer/start-view.ts';
+import { fault, readOnlyTag, toolButton, writeButton, writeInfo } from '../page/widgets.ts';
+import { bytesText, countText, keyText } from '../page/format.ts';
+import { startRestore, startTransfer } from '../transfer/open-dialogs.ts';
 import { maskedValue } from '../values/secrets.ts';
 import { bestForm } from '../values/value-form.ts';
 import {

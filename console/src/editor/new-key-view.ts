@@ -1,8 +1,8 @@
 import { bytesFromText, emptyBytes } from '@lockstep/client/protocol';
 import { html, type TemplateResult } from 'lit-html';
 import type { Console } from '../console.ts';
-import { focus } from '../page/drawing.ts';
-import { fault, inputValueOf } from '../page/parts.ts';
+import { focus } from '../page/rendering.ts';
+import { fault, inputValueOf } from '../page/widgets.ts';
 import { formChoice } from '../values/value-view.ts';
 import { submitOnCtrlEnter } from './draft-view.ts';
 import type { NewKey } from './new-key.ts';

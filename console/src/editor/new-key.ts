@@ -1,6 +1,6 @@
 import { ConflictError } from '@lockstep/client';
 import { type ByteString, bytesFromText, textFromBytes } from '@lockstep/client/protocol';
-import { failureText } from '../page/wording.ts';
+import { failureText } from '../page/format.ts';
 import { parse, type ValueForm } from '../values/value-form.ts';
 import type { KeyWriter } from './key-writer.ts';
 import { unsaved } from './open-key.ts';

@@ -2,7 +2,7 @@ import { type Client, ConflictError, type KeyValue, type WatchEvent } from '@loc
 import { follow } from '@lockstep/client/internal';
 import { arrayFromBytes, type ByteString, emptyBytes, noLease } from '@lockstep/client/protocol';
 import { KeyVersions } from '../history/key-versions.ts';
-import { bytesOf, failureText } from '../page/wording.ts';
+import { bytesOf, failureText } from '../page/format.ts';
 import { normalizeLineBreaks } from '../values/line-breaks.ts';
 import { type Merged, merge } from '../values/merge.ts';
 import { bestForm, parse, show, type ValueForm } from '../values/value-form.ts';

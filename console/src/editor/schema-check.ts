@@ -8,7 +8,7 @@ import {
   shapeName,
 } from '@lockstep/client/protocol';
 import { folderOf, pathTo } from '../page/address.ts';
-import { bytesOf } from '../page/wording.ts';
+import { bytesOf } from '../page/format.ts';
 import { parse, type ValueForm } from '../values/value-form.ts';
 
 const debounceMs = 150;

@@ -1,5 +1,5 @@
 import type { ByteString } from '@lockstep/client/protocol';
-import type { WriteInfo } from '../page/parts.ts';
+import type { WriteInfo } from '../page/widgets.ts';
 
 export interface LoggedEvent extends WriteInfo {
   readonly verb: 'created' | 'changed' | 'deleted';

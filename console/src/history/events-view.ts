@@ -4,9 +4,9 @@ import { repeat } from 'lit-html/directives/repeat.js';
 import type { Console } from '../console.ts';
 import { fragmentOf, keyAddress } from '../page/address.ts';
 import { icon } from '../page/icons.ts';
-import { checkbox, truncateStart, writeInfo } from '../page/parts.ts';
-import { countOf, keyText } from '../page/wording.ts';
-import { startUndo } from '../transfer/start-view.ts';
+import { checkbox, truncateStart, writeInfo } from '../page/widgets.ts';
+import { countOf, keyText } from '../page/format.ts';
+import { startUndo } from '../transfer/open-dialogs.ts';
 import { idOf, type LoggedEvent } from './event-log.ts';
 
 /** Shows the last changes of the folder, or of all keys in a view of its own. */

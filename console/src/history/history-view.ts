@@ -3,11 +3,11 @@ import { guard } from 'lit-html/directives/guard.js';
 import { repeat } from 'lit-html/directives/repeat.js';
 import type { Console } from '../console.ts';
 import type { OpenKey } from '../editor/open-key.ts';
-import { focus } from '../page/drawing.ts';
+import { focus } from '../page/rendering.ts';
 import { icon } from '../page/icons.ts';
-import { writeInfo } from '../page/parts.ts';
-import { bytesOf } from '../page/wording.ts';
-import { startRestore } from '../transfer/start-view.ts';
+import { writeInfo } from '../page/widgets.ts';
+import { bytesOf } from '../page/format.ts';
+import { startRestore } from '../transfer/open-dialogs.ts';
 import { differenceBox } from '../values/value-view.ts';
 import { type KeyChange, changeKindOf } from './key-change.ts';
 

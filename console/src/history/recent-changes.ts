@@ -4,7 +4,7 @@ import { type ByteString, textFromBytes, type WireBytes } from '@lockstep/client
 import { isInternal, lengthOf } from '../keys/key-index.ts';
 import { selectorOf } from '../keys/key-range.ts';
 import type { CurrentUser } from '../login/current-user.ts';
-import { bytesOf, failureText } from '../page/wording.ts';
+import { bytesOf, failureText } from '../page/format.ts';
 import { changedParts } from '../values/difference.ts';
 import { maskedValue } from '../values/secrets.ts';
 import { EventLog, type LoggedEvent } from './event-log.ts';

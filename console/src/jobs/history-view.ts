@@ -2,7 +2,7 @@ import type { JobResult, JobRunStatus, JobStatus } from '@lockstep/election';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import type { Console } from '../console.ts';
 import { recipes } from '../locks/lock-state.ts';
-import { millisecondsText, momentText, nameText, secondsText } from '../page/wording.ts';
+import { millisecondsText, momentText, nameText, secondsText } from '../page/format.ts';
 
 type State = JobResult['state'] | JobRunStatus['state'];
 

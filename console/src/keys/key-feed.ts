@@ -9,7 +9,7 @@ import {
 } from '@lockstep/client/protocol';
 import type { KeyChange } from '../history/key-change.ts';
 import type { CurrentUser } from '../login/current-user.ts';
-import { bytesOf, failureText, keyText } from '../page/wording.ts';
+import { bytesOf, failureText, keyText } from '../page/format.ts';
 import { type Entry, type IndexLimits, KeyIndex } from './key-index.ts';
 import { after, type KeyRange, rangeOf, selectorOf } from './key-range.ts';
 

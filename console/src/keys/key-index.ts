@@ -1,7 +1,7 @@
 import { KeyValue } from '@lockstep/client';
 import { isProgramRecord, reservedStart } from '@lockstep/client/internal';
 import { type ByteString, noLease } from '@lockstep/client/protocol';
-import { bytesOf, keyText } from '../page/wording.ts';
+import { bytesOf, keyText } from '../page/format.ts';
 
 export interface Entry {
   readonly key: ByteString;

@@ -9,11 +9,11 @@ import { html, nothing, type TemplateResult } from 'lit-html';
 import { live } from 'lit-html/directives/live.js';
 import type { Console } from '../console.ts';
 import { folderOf, fragmentOf, keyAddress, pathTo, viewAddress } from '../page/address.ts';
-import { focus, isNarrow } from '../page/drawing.ts';
+import { focus, isNarrow } from '../page/rendering.ts';
 import { icon } from '../page/icons.ts';
-import { checkbox, readOnlyTag, toolButton, inputValueOf, writeButton } from '../page/parts.ts';
-import { countOf, countText, keyText } from '../page/wording.ts';
-import { startExport, startTransfer } from '../transfer/start-view.ts';
+import { checkbox, readOnlyTag, toolButton, inputValueOf, writeButton } from '../page/widgets.ts';
+import { countOf, countText, keyText } from '../page/format.ts';
+import { startExport, startTransfer } from '../transfer/open-dialogs.ts';
 import { folderName } from './listing.ts';
 import { openRow, table } from './table-view.ts';
 

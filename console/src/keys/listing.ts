@@ -2,7 +2,7 @@
 import type { KeyValue } from '@lockstep/client';
 import type { ByteString } from '@lockstep/client/protocol';
 import { parentOf } from '../page/address.ts';
-import { keyText } from '../page/wording.ts';
+import { keyText } from '../page/format.ts';
 import { maskedText } from '../values/secrets.ts';
 import type { Entry, KeyIndex } from './key-index.ts';
 

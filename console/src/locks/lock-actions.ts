@@ -2,7 +2,7 @@ import type { FreeOutcome, LockHolder } from '@lockstep/locks';
 import type { Action } from '../actions/action.ts';
 import type { Concern } from '../overview/concern.ts';
 import { viewAddress } from '../page/address.ts';
-import { countOf, secondsText } from '../page/wording.ts';
+import { countOf, secondsText } from '../page/format.ts';
 import type { ShownLock } from './lock-board.ts';
 import { clientText, type LockClient, recipes } from './lock-state.ts';
 

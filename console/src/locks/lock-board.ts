@@ -5,7 +5,7 @@ import { LockQueues } from '@lockstep/locks/internal/lock-queues';
 import type { QueueId } from '@lockstep/locks/internal/name';
 import { selectorOf } from '../keys/key-range.ts';
 import type { CurrentUser } from '../login/current-user.ts';
-import { failureText } from '../page/wording.ts';
+import { failureText } from '../page/format.ts';
 import { type LockState, lockStateOf, recipes } from './lock-state.ts';
 
 /** Maximum number of locks to read. Other locks are only counted. */

@@ -3,7 +3,7 @@ import type { ElectionCandidate, JobStatus } from '@lockstep/election';
 import type { LockHolder, PermitHolder, RwLockHolder } from '@lockstep/locks';
 import type { QueueId } from '@lockstep/locks/internal/name';
 import { OnDemand } from '../page/on-demand.ts';
-import { shortId } from '../page/wording.ts';
+import { shortId } from '../page/format.ts';
 
 export const recipes = new OnDemand(() => import('./recipes.ts'));
 

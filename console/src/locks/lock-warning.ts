@@ -1,6 +1,6 @@
 import { html, type TemplateResult } from 'lit-html';
 import { fragmentOf, viewAddress } from '../page/address.ts';
-import { nameText } from '../page/wording.ts';
+import { nameText } from '../page/format.ts';
 
 /** Warns a user who is about to delete the key or the lease of a client of this lock. */
 export function lockWarning(name: string): TemplateResult {

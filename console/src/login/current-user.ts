@@ -1,7 +1,7 @@
 import { Auth, type Client, type Permission, UnauthenticatedError } from '@lockstep/client';
 import { type ByteString, emptyBytes } from '@lockstep/client/protocol';
 import { after, type KeyRange, partsIn, rangeOf } from '../keys/key-range.ts';
-import { bytesOf } from '../page/wording.ts';
+import { bytesOf } from '../page/format.ts';
 
 /** The current user and its permissions. Must be refreshed regularly, because permissions can change. */
 export class CurrentUser {

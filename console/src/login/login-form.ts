@@ -1,5 +1,5 @@
 import { Auth, type Client, UnauthenticatedError } from '@lockstep/client';
-import { failureText } from '../page/wording.ts';
+import { failureText } from '../page/format.ts';
 import type { Credentials } from './handover.ts';
 
 export interface User extends Credentials {

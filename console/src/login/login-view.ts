@@ -1,6 +1,6 @@
 import { html, type TemplateResult } from 'lit-html';
 import type { Console } from '../console.ts';
-import { fault } from '../page/parts.ts';
+import { fault } from '../page/widgets.ts';
 
 /** Shown instead of all views until the user has logged in. */
 export function loginPanel(console: Console): TemplateResult {

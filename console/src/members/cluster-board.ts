@@ -5,7 +5,7 @@ import {
   Members,
   type StatusResult,
 } from '@lockstep/client';
-import { failureText } from '../page/wording.ts';
+import { failureText } from '../page/format.ts';
 import { type DownMember, downMembers } from './outage.ts';
 
 /**

@@ -10,7 +10,7 @@ import {
   failureText,
   millisecondsText,
   momentText,
-} from '../page/wording.ts';
+} from '../page/format.ts';
 import { axisMax, type ChartPoint, chartPath } from './chart-path.ts';
 import { originOf } from './notices-view.ts';
 import { faultToleranceText, type DownMember } from './outage.ts';

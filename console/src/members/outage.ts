@@ -1,5 +1,5 @@
 import type { MemberInfo, StatusResult } from '@lockstep/client';
-import { countOf } from '../page/wording.ts';
+import { countOf } from '../page/format.ts';
 
 export interface DownMember {
   readonly member: MemberInfo;

@@ -8,8 +8,8 @@ import { statesOf } from '../members/outage.ts';
 import { fragmentOf, type View, viewAddress } from '../page/address.ts';
 import { useCaseList } from '../page/first-steps.ts';
 import { icon } from '../page/icons.ts';
-import { writeInfo } from '../page/parts.ts';
-import { countOf, countText, momentText, nameText, secondsText } from '../page/wording.ts';
+import { writeInfo } from '../page/widgets.ts';
+import { countOf, countText, momentText, nameText, secondsText } from '../page/format.ts';
 import type { Concern } from './concern.ts';
 import { concernsOf } from './concerns.ts';
 

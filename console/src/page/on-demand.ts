@@ -1,4 +1,4 @@
-import { redraw } from './drawing.ts';
+import { redraw } from './rendering.ts';
 
 /** A lazily loaded module. build.js emits one file per `import()`. */
 export class OnDemand<Module> {

@@ -17,9 +17,9 @@ import { overviewPanel } from '../overview/overview-view.ts';
 import { fragmentOf, type View, viewAddress, views } from './address.ts';
 import { icon } from './icons.ts';
 import { OnDemand } from './on-demand.ts';
-import { clusterTag, toolButton } from './parts.ts';
+import { clusterTag, toolButton } from './widgets.ts';
 import { clusterLabel } from './site.ts';
-import { countText, keyText } from './wording.ts';
+import { countText, keyText } from './format.ts';
 
 export const fleetView = new OnDemand(() => import('../reboots/fleet-view.ts'));
 

@@ -10,10 +10,10 @@ import {
 import type { HistoryEntry } from '@lockstep/reboot-coordinator/policy';
 import type { ClusterBoard } from '../members/cluster-board.ts';
 import type { Concern } from '../overview/concern.ts';
-import { failureText } from '../page/wording.ts';
+import { failureText } from '../page/format.ts';
 import { operatorModule } from './fleet-actions.ts';
 import { fleetConcerns } from './fleet-concerns.ts';
-import { type FleetViewModel, viewModelOf } from './fleet-picture.ts';
+import { type FleetViewModel, viewModelOf } from './fleet-view-model.ts';
 import { type Reboot, rolloutsIn } from './timeline.ts';
 
 /** Minimum interval between two updates of the fleet view. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Fleet, FleetKeys, statusOf } from '@lockstep/reboot-coordinator/internal/policy';
 import { fleetConcerns } from './fleet-concerns.ts';
-import { limitOf, viewModelOf } from './fleet-picture.ts';
+import { limitOf, viewModelOf } from './fleet-view-model.ts';
 
 const now = Date.UTC(2026, 4, 4, 12);
 

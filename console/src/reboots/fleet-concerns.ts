@@ -16,9 +16,9 @@ import type { FleetStatus, HostStatus } from '@lockstep/reboot-coordinator/polic
 import type { Action } from '../actions/action.ts';
 import type { Concern } from '../overview/concern.ts';
 import { viewAddress } from '../page/address.ts';
-import { countOf, failureText } from '../page/wording.ts';
+import { countOf, failureText } from '../page/format.ts';
 import { fleetActions, groupActions, hostActions, versionActions } from './fleet-actions.ts';
-import type { FleetViewModel } from './fleet-picture.ts';
+import type { FleetViewModel } from './fleet-view-model.ts';
 
 /** Returns a card for each incident, and one for a paused fleet. */
 export function fleetConcerns(picture: FleetViewModel): Concern[] {

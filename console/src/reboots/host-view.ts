@@ -19,12 +19,12 @@ import { actionButtons } from '../actions/action-view.ts';
 import type { Console } from '../console.ts';
 import { fragmentOf, keyAddress, viewAddress } from '../page/address.ts';
 import { outline } from '../page/icons.ts';
-import { toolButton } from '../page/parts.ts';
-import { countText, failureText, momentText, secondsText } from '../page/wording.ts';
+import { toolButton } from '../page/widgets.ts';
+import { countText, failureText, momentText, secondsText } from '../page/format.ts';
 import { hostActions } from './fleet-actions.ts';
 import type { FleetBoard } from './fleet-board.ts';
 import { hostConcern } from './fleet-concerns.ts';
-import { type FleetViewModel, symbols } from './fleet-picture.ts';
+import { type FleetViewModel, symbols } from './fleet-view-model.ts';
 
 const entriesShown = 12;
 const holdersShown = 10;

@@ -3,7 +3,7 @@ import { doubtKinds, firstOf } from '@lockstep/reboot-coordinator/internal/polic
 import type { HostStatus } from '@lockstep/reboot-coordinator/policy';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { fragmentOf, viewAddress } from '../page/address.ts';
-import { clockText, countOf, countText, momentText, secondsText } from '../page/wording.ts';
+import { clockText, countOf, countText, momentText, secondsText } from '../page/format.ts';
 import type { Reboot, Step } from './timeline.ts';
 
 const rebootsShown = 10;

@@ -4,7 +4,7 @@ import { type ByteString, schemaKeyStart, textFromBytes } from '@lockstep/client
 import { isInternal } from '../keys/key-index.ts';
 import { after, type KeyRange, selectorOf } from '../keys/key-range.ts';
 import { folderOf, parentOf } from '../page/address.ts';
-import { bytesOf } from '../page/wording.ts';
+import { bytesOf } from '../page/format.ts';
 
 /**
  * Returns the key, or else the folder, that has all keys of a revision. The page may list only some of them, such as one half of

@@ -18,7 +18,7 @@ import {
 import type { DocumentFormat } from '@lockstep/editing/formats';
 import { copyComparison, revertComparison } from '@lockstep/editing/moves';
 import { DocumentFile } from '@lockstep/editing/read';
-import { keyText } from '../page/wording.ts';
+import { keyText } from '../page/format.ts';
 
 export type BulkOperation =
   | {

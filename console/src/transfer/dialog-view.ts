@@ -12,14 +12,14 @@ import { live } from 'lit-html/directives/live.js';
 import type { Console } from '../console.ts';
 import { parentOf } from '../page/address.ts';
 import { icon } from '../page/icons.ts';
-import { checkbox, choice, clusterTag, fault, toolButton, inputValueOf, truncateStart } from '../page/parts.ts';
-import { countOf, countText, failureText, keyText, momentText } from '../page/wording.ts';
+import { checkbox, choice, clusterTag, fault, toolButton, inputValueOf, truncateStart } from '../page/widgets.ts';
+import { countOf, countText, failureText, keyText, momentText } from '../page/format.ts';
 import { isSecretName } from '../values/secrets.ts';
 import { differenceBox } from '../values/value-view.ts';
 import { scopeOfChange } from './change-scope.ts';
 import type { BulkOperation } from './comparisons.ts';
 import { Export, type ExportedFile } from './export.ts';
-import { lastRestorePoints, type RestorePoint } from './moments.ts';
+import { lastRestorePoints, type RestorePoint } from './restore-points.ts';
 import { type Plan, Transfer } from './transfer.ts';
 
 export { mayChangeTypes } from './comparisons.ts';

@@ -2,7 +2,7 @@ import type { Client, KeyValue } from '@lockstep/client';
 import type { DocumentFormat } from '@lockstep/editing/formats';
 import { type ExportedFolder, readFolder, renderedFile } from '@lockstep/editing/write';
 import { isInternal } from '../keys/key-index.ts';
-import { bytesOf, bytesText, failureText } from '../page/wording.ts';
+import { bytesOf, bytesText, failureText } from '../page/format.ts';
 import { maskedValue } from '../values/secrets.ts';
 
 /** The size of the largest file that the page imports or exports. */

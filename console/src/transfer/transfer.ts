@@ -11,7 +11,7 @@ import {
 import { formatOf } from '@lockstep/editing/formats';
 import { ForgottenError } from '@lockstep/editing/moves';
 import { textOfFile } from '@lockstep/editing/read';
-import { bytesText, countOf, countText, failureText } from '../page/wording.ts';
+import { bytesText, countOf, countText, failureText } from '../page/format.ts';
 import { maskedText } from '../values/secrets.ts';
 import { type TransferChoices, comparisonOf, type BulkOperation, targetOf, undoComparison } from './comparisons.ts';
 import { fileBytesMax } from './export.ts';

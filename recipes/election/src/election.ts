@@ -49,7 +49,7 @@ import {
   readCandidates,
 } from './candidate-queue.ts';
 import { ElectionKeys } from './keys.ts';
-import { LatestValue } from './latest.ts';
+import { LatestValue } from './latest-value.ts';
 import { Leader } from './leader.ts';
 import {
   type LeaderCallbacks,
@@ -58,8 +58,8 @@ import {
   runTerms,
   taskOf,
   tracedWork,
-} from './running.ts';
-import { leaseOptionsIn, ownSession, sharedSession } from './session-use.ts';
+} from './leader-loop.ts';
+import { leaseOptionsIn, ownSession, sharedSession } from './session-handle.ts';
 import { Term } from './term.ts';
 
 /** The lease options apply to the session that each campaign opens. */

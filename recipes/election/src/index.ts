@@ -37,5 +37,5 @@ export {
 export { type RunNowOptions, runJobNow } from './jobs/run-now.ts';
 export type { StartedRun } from './jobs/run-requests.ts';
 export type { Leader } from './leader.ts';
-export type { LeaderCallbacks, LeaderTask, RunOptions } from './running.ts';
+export type { LeaderCallbacks, LeaderTask, RunOptions } from './leader-loop.ts';
 export type { Term } from './term.ts';

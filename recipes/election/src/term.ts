@@ -4,7 +4,7 @@ import type { QueueEntry } from '@lockstep/locks/internal';
 import { type CandidateQueue, readCandidates } from './candidate-queue.ts';
 import { TransferError } from './errors.ts';
 import type { ElectionKeys } from './keys.ts';
-import type { SessionHandle } from './session-use.ts';
+import type { SessionHandle } from './session-handle.ts';
 
 export interface TermParts<Value> {
   readonly sessionHandle: SessionHandle;

@@ -6,7 +6,7 @@ export { detectLoss } from './detect-loss.ts';
 export { entryGone, isOutage } from './errors.ts';
 export { workUnder } from './held-locks.ts';
 export { checkedHolder, holderOf, holderRules, objectIn } from './holder.ts';
-export { measuredWait } from './measured-wait.ts';
+export { measuredWait } from './traced-wait.ts';
 export { holderOfMutex } from './mutex.ts';
 export {
   checkedName,
@@ -29,8 +29,8 @@ export {
 } from './queue-entry.ts';
 export { type QueueRules, type Relation, waitsBehind } from './queue-rules.ts';
 export { Run, runsOf } from './reentry.ts';
-export { Refusals } from './refusals.ts';
-export { RightsGap } from './rights-gap.ts';
+export { Refusals } from './denied-writes.ts';
+export { RightsGap } from './permission-retry.ts';
 export { releasedAfter, withLimit } from './run-task.ts';
 export { isStopReason } from './stop-reason.ts';
 export { TaskLocks } from './task-locks.ts';

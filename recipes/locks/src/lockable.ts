@@ -11,7 +11,7 @@ import {
 import { type LockRequest, tryLock, waitForLock } from './acquisition.ts';
 import type { Lock, Ownership } from './lock.ts';
 import { type LockSpec, lockSpecsOf } from './lock-spec.ts';
-import { measuredWait, type WaitDetails } from './measured-wait.ts';
+import { measuredWait, type WaitDetails } from './traced-wait.ts';
 import { runsOf } from './reentry.ts';
 import { type RunLimit, runLimitRules, runTask, type Task } from './run-task.ts';
 import { type LockLeaseOptions, type SessionSource, sessionSource } from './session-source.ts';

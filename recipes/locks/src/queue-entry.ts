@@ -28,7 +28,7 @@ import { type Queues, type QueuesRequest, readQueues } from './queue.ts';
 import { countQueue } from './queue-count.ts';
 import type { QueueRules } from './queue-rules.ts';
 import { atTheHead, firstView, lookAhead, type QueueView, viewFromTurn } from './queue-view.ts';
-import { Refusals } from './refusals.ts';
+import { Refusals } from './denied-writes.ts';
 import { noDeadline } from './wait-deadline.ts';
 
 export interface TurnOptions {

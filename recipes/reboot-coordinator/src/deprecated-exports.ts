@@ -16,7 +16,7 @@ export type {
 } from './coordinator/preview.ts';
 export {
   /** @deprecated Not meant for applications. */ withCoordinator,
-} from './coordinator/with-coordinator.ts';
+} from './coordinator/coordinator-status.ts';
 export {
   /** @deprecated Not meant for applications. */ FleetLock,
   /** @deprecated Not meant for applications. */ type FleetLockAnswer,

@@ -6,7 +6,7 @@ import { Random } from '../../../test/support/random.ts';
 import { seedsToRun } from '../../../test/support/seeds.ts';
 import { noUnhandledRejections } from '../../../test/support/unhandled.ts';
 import { badDays } from './support/application/bad-days.ts';
-import { rules } from './support/application/judge.ts';
+import { rules } from './support/application/checker.ts';
 
 const seeds = [2, 11];
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Client } from '@lockstep/client';
-import { AlertRecorder } from '../src/coordinator/alert-rows.ts';
+import { AlertRecorder } from '../src/coordinator/alert-recorder.ts';
 import { patchReport } from '../src/description/patch-report.ts';
 import { fleetMetrics } from '../src/node/server/metrics.ts';
 import { Fleet } from '../src/policy/fleet.ts';

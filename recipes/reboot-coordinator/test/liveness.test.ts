@@ -6,7 +6,7 @@ import { Random } from '../../../test/support/random.ts';
 import { seedsToRun } from '../../../test/support/seeds.ts';
 import { noUnhandledRejections } from '../../../test/support/unhandled.ts';
 import { liveness } from './support/updates/liveness.ts';
-import { rules } from './support/updates/liveness-judge.ts';
+import { rules } from './support/updates/liveness-checker.ts';
 
 for (const seed of seedsToRun([1, 3])) {
   test(`good updates arrive without a command or an alert (seed ${seed})`, async (t) => {

@@ -5,7 +5,7 @@ import { versionOf } from '../../../test/released/version.ts';
 import { Random } from '../../../test/support/random.ts';
 import { seedsToRun } from '../../../test/support/seeds.ts';
 import { noUnhandledRejections } from '../../../test/support/unhandled.ts';
-import { rules } from './support/months/judge.ts';
+import { rules } from './support/months/checker.ts';
 import { months } from './support/months/months.ts';
 
 for (const seed of seedsToRun([8, 3])) {

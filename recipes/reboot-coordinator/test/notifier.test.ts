@@ -19,7 +19,7 @@ import {
   type NotifierOptions,
   notifiedKinds,
 } from '@lockstep/reboot-coordinator/node';
-import { MemberWithCli } from '../../../test/support/commanded-member.ts';
+import { MemberWithCli } from '../../../test/support/member-with-cli.ts';
 import { setProxyVariables, startProxy } from '../../../test/support/proxy.ts';
 
 /** A webhook receiver that records the requests and responds with the given statuses. */

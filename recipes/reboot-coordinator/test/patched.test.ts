@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { CoordinatorMonitor } from '../src/coordinator/vacancy.ts';
+import { CoordinatorMonitor } from '../src/coordinator/coordinator-monitor.ts';
 import { historySentence, hostLines, patchLines, patchReport } from '../src/description/index.ts';
 import { Fleet, FleetKeys, FleetLock } from '../src/index.ts';
 import { fleetMetrics } from '../src/node/index.ts';

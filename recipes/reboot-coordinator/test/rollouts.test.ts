@@ -6,7 +6,7 @@ import { versionOf } from '../../../test/released/version.ts';
 import { Random } from '../../../test/support/random.ts';
 import { seedsToRun } from '../../../test/support/seeds.ts';
 import { noUnhandledRejections } from '../../../test/support/unhandled.ts';
-import { rules } from './support/updates/judge.ts';
+import { rules } from './support/updates/checker.ts';
 import { rollouts } from './support/updates/rollouts.ts';
 
 for (const seed of seedsToRun([12, 5, 199, 414])) {

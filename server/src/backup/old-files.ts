@@ -16,7 +16,7 @@ import { join } from 'node:path';
 import { directoryFailed, SystemDisk } from '../io/system-disk.ts';
 import { clearUnfinished, identityFile, readDataDirectory } from '../storage/data-directory.ts';
 import { IncompleteDataError } from '../storage/errors.ts';
-import { supersededFile } from '../storage/gave-way.ts';
+import { supersededFile } from '../storage/superseded-marker.ts';
 
 export function oldDirectoryOf(dataDir: string): string {
   return join(dataDir, 'old');

@@ -16,7 +16,7 @@ import {
   readDataDirectory,
   writeDataDirectory,
 } from '../storage/data-directory.ts';
-import { supersededFile } from '../storage/gave-way.ts';
+import { supersededFile } from '../storage/superseded-marker.ts';
 import { readBackup } from './backup-file.ts';
 import {
   NewClusterState,

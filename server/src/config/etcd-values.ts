@@ -1,4 +1,4 @@
-import { isLoopback } from './advertised.ts';
+import { isLoopback } from './advertise-address.ts';
 import {
   type etcdFlagsWithFixedValue,
   etcdIdleFlags,

@@ -8,7 +8,7 @@ import {
   portOf,
   reachableAddress,
   wildcardProblem,
-} from './advertised.ts';
+} from './advertise-address.ts';
 import { ConfigError } from './config-error.ts';
 import { checkCluster, type Diagnostics, joinAddressesOf } from './initial-cluster.ts';
 import { type ClusterEntry, isSameAddress, splitAddress } from './setting-kinds.ts';

@@ -1,6 +1,6 @@
 /** The configuration of a gateway, which serves clients over an existing etcd cluster and stores nothing itself. */
 import { schemeProblems, tlsMetricsAddresses } from './address-schemes.ts';
-import { isWildcard, reachableAddress, wildcardProblem } from './advertised.ts';
+import { isWildcard, reachableAddress, wildcardProblem } from './advertise-address.ts';
 import { ConfigError } from './config-error.ts';
 import type { Diagnostics } from './initial-cluster.ts';
 import type { MemberConfig } from './member.ts';

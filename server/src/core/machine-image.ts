@@ -17,7 +17,7 @@ import { writeAlarms, writeReply } from './commands/reply-codec.ts';
 import type { ClientRecord } from './commands/reply-table.ts';
 import type { LeaseView } from './lease/lease-table.ts';
 import type { LeaseRecord } from './lease/types.ts';
-import { writeMessage } from './messages/log-form.ts';
+import { writeMessage } from './messages/log-codec.ts';
 import { count, list, Message, since, text, texts } from './messages/message.ts';
 import { keyValueMessage } from './messages/requests.ts';
 import type { History } from './model.ts';

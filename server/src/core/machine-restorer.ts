@@ -14,7 +14,7 @@ import {
   marksMessage,
   sections,
 } from './machine-image.ts';
-import { readMessage } from './messages/log-form.ts';
+import { readMessage } from './messages/log-codec.ts';
 import { keyValueMessage } from './messages/requests.ts';
 import { archiveMarksMessage } from './mvcc/archive.ts';
 import { pageMessage } from './mvcc/archive-page.ts';

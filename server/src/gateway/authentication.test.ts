@@ -11,7 +11,7 @@ import type { UpstreamUser } from '../service/caller.ts';
 import { anyone } from '../service/caller.ts';
 import { UpstreamAuthentication } from './authentication.ts';
 import type { UpstreamCalls } from './calls.ts';
-import { withReauth } from './new-login.ts';
+import { withReauth } from './reauthenticate.ts';
 
 /** An etcd whose users have their name as password. */
 class Cluster implements UpstreamCalls {

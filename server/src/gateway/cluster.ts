@@ -7,13 +7,13 @@ import { decodeAnswer, encodeRequest } from '../etcd/client/messages.ts';
 import { KV, Maintenance, type StatusResponse, Watch } from '../etcd/gen/rpc_pb.ts';
 import { GrpcError, grpcCodes } from '../etcd/messages/status.ts';
 import type { UpstreamUser } from '../service/caller.ts';
-import { keysDenied } from '../service/denials.ts';
+import { keysDenied } from '../service/permission-errors.ts';
 import type { KeyRange, SnapshotStream, Stamp } from '../store.ts';
 import type { Upstream } from './calls.ts';
 import { isDenied, tableErrorOf } from './errors.ts';
-import { FutureTokenGuard } from './held-tokens.ts';
+import { FutureTokenGuard } from './future-tokens.ts';
 import { rangeMessage, stampOf } from './key-messages.ts';
-import { withReauth } from './new-login.ts';
+import { withReauth } from './reauthenticate.ts';
 import { UpstreamSnapshot } from './snapshot.ts';
 import { tokenOf } from './tokens.ts';
 

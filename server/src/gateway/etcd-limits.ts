@@ -4,7 +4,7 @@
  */
 import { limits, TableError } from '@lockstep/client/protocol';
 import { KV } from '../etcd/gen/rpc_pb.ts';
-import type { RequestLimits } from '../service/checks.ts';
+import type { RequestLimits } from '../service/request-validation.ts';
 import type { EtcdUser } from './calls.ts';
 
 /** etcd receives messages that exceed its `--max-request-bytes` by this much. */

@@ -8,7 +8,7 @@ import {
   type ReplyTo,
 } from '../core/messages/requests.ts';
 import type { ResponseHeader } from '../etcd/gen/rpc_pb.ts';
-import { readFields, writeFields } from '../etcd/messages/proto-form.ts';
+import { readFields, writeFields } from '../etcd/messages/proto-codec.ts';
 import { ProtoReader } from '../etcd/messages/proto-reader.ts';
 import { ProtoWriter } from '../etcd/messages/proto-writer.ts';
 import { arrayOf } from '../etcd/messages/scalars.ts';

@@ -4,11 +4,11 @@ import {
   TableError,
   type UnaryMethodName,
 } from '@lockstep/client/protocol';
-import type { Place, QueuePosition } from '../core/standing.ts';
+import type { Place, QueuePosition } from '../core/queue-position.ts';
 import { type AccessRule, rules, attemptsMax } from '../service/access-rules.ts';
 import type { Authenticator } from '../service/auth/authenticator.ts';
 import { type Caller, type UpstreamUser, withoutExpiry } from '../service/caller.ts';
-import type { RequestLimits } from '../service/checks.ts';
+import type { RequestLimits } from '../service/request-validation.ts';
 import type { CountedMethod } from '../service/request-counts.ts';
 import {
   type ResponseBudget,
@@ -30,8 +30,8 @@ import type {
   StoreMethod,
   WatchSink,
 } from '../store.ts';
-import type { EtcdPermissions } from './rights/etcd-rights.ts';
-import { readQueuePosition } from './standing.ts';
+import type { EtcdPermissions } from './permissions/etcd-permissions.ts';
+import { readQueuePosition } from './queue-position.ts';
 import type { UpstreamWatchStream } from './watch/gateway-stream.ts';
 
 /** One user's view of the upstream cluster. Promises reject only with a TableError. */

@@ -13,7 +13,7 @@ import { Histogram } from '../metrics/histogram.ts';
 import type { StoreReadings } from '../metrics/readings.ts';
 import type { Clock } from '../ports.ts';
 import type { UpstreamUser } from '../service/caller.ts';
-import type { RequestLimits } from '../service/checks.ts';
+import type { RequestLimits } from '../service/request-validation.ts';
 import type { ResponseBudget } from '../service/service.ts';
 import type {
   BackupOptions,
@@ -31,17 +31,17 @@ import type {
 } from '../store.ts';
 import type { ReadCache } from './cache/read-cache.ts';
 import type { Upstream } from './calls.ts';
-import type { RestoreDetector } from './cluster-history.ts';
+import type { RestoreDetector } from './restore-detector.ts';
 import { findLimits } from './etcd-limits.ts';
 import type { LockstepMembers } from './lockstep/lockstep-members.ts';
 import { type MemberConnections, withHealth } from './member-connections.ts';
-import { ClientRecords, ExactlyOnceStore } from './once/once-store.ts';
-import { writerOf } from './once/writer.ts';
+import { ClientRecords, ExactlyOnceStore } from './exactly-once/exactly-once-store.ts';
+import { writerOf } from './exactly-once/writer.ts';
 import { pause } from './pause.ts';
-import { PageSize, EtcdStore, type SentCounts } from './plain-store.ts';
-import type { AdvertisedIds } from './replacements.ts';
-import { EtcdPermissions, type SharedPermissions } from './rights/etcd-rights.ts';
-import { PermissionProbes } from './rights/rights-probes.ts';
+import { PageSize, EtcdStore, type SentCounts } from './etcd-store.ts';
+import type { AdvertisedIds } from './cluster-replacements.ts';
+import { EtcdPermissions, type SharedPermissions } from './permissions/etcd-permissions.ts';
+import { PermissionProbes } from './permissions/permission-probes.ts';
 import type { GatewayStore, UserStore } from './service.ts';
 import type { UpstreamWatchStream } from './watch/gateway-stream.ts';
 import type { UpstreamWatches } from './watch/upstream-watches.ts';

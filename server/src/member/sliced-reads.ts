@@ -6,11 +6,11 @@ import type { LeaseId } from '@lockstep/client/protocol';
 import type { Steps } from '../core/base/steps.ts';
 import { emptyBytes, type KeyValue, type TxnRequest, withoutValue } from '../core/model.ts';
 import { Pace } from '../core/mvcc/pace.ts';
-import { type HistorySource, readChanges, readAsOf } from '../core/mvcc/past.ts';
+import { type HistorySource, readChanges, readAsOf } from '../core/mvcc/history-reads.ts';
 import type { MvccStore } from '../core/mvcc/store.ts';
 import type { StoreTxn } from '../core/mvcc/store-txn.ts';
 import { runTxn, type TxnOutcome } from '../core/mvcc/txn.ts';
-import { type Place, type QueuePosition, PositionFinder } from '../core/standing.ts';
+import { type Place, type QueuePosition, PositionFinder } from '../core/queue-position.ts';
 import type {
   ChangesReply,
   ChangesRequest,

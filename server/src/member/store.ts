@@ -16,7 +16,7 @@ import { isReadOnly } from '../core/model.ts';
 import { type RequestRefusal, txnKeysReadMax } from '../core/mvcc/txn.ts';
 import { isVoter } from '../core/raft/membership.ts';
 import { noMember } from '../core/raft/types.ts';
-import type { Place, QueuePosition } from '../core/standing.ts';
+import type { Place, QueuePosition } from '../core/queue-position.ts';
 import type { RequestTotals, StoreReadings } from '../metrics/readings.ts';
 import type {
   AuthView,
@@ -42,7 +42,7 @@ import { unavailableError } from '../unhealthy.ts';
 import type { Member } from './member.ts';
 import type { ChangeRequest } from './membership/change-request.ts';
 import { memberInfos } from './membership/changes.ts';
-import { readingsOf } from './readings.ts';
+import { readingsOf } from './metric-readings.ts';
 import {
   readHistory,
   readLeaseIds,

@@ -26,13 +26,13 @@ import {
   checkTxn,
   checkStandalonePut,
   type RequestLimits,
-} from './checks.ts';
+} from './request-validation.ts';
 import {
   authoriseDelete,
   authoriseLease,
   authoriseLeasedPut,
   authoriseTxn,
-} from './request-rights.ts';
+} from './request-permissions.ts';
 
 /**
  * What happens if permissions change while a request runs:

@@ -1,7 +1,7 @@
 import { type ByteString, type LeaseId, TableError } from '@lockstep/client/protocol';
 import { schemaPrefixOf, folderRange } from '../core/schema-keys.ts';
 import { type AuthInfo, type KeyRange, requiresExistingKey, type PutRequest } from '../store.ts';
-import { keysDenied, leaseDenied, rootDenied } from './denials.ts';
+import { keysDenied, leaseDenied, rootDenied } from './permission-errors.ts';
 
 export type Action = 'read' | 'write' | 'administer';
 

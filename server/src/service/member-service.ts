@@ -1,13 +1,13 @@
 import { emptyBytes, TableError } from '@lockstep/client/protocol';
-import type { Place, QueuePosition } from '../core/standing.ts';
+import type { Place, QueuePosition } from '../core/queue-position.ts';
 import type { Credentials } from '../ports.ts';
 import type { Stamped, Store, WatchSink } from '../store.ts';
 import { Authentication } from './auth/authentication.ts';
-import { AuthorisedStore, type AuthorisedStoreSetup } from './authorised-store.ts';
+import { AuthorisedStore, type AuthorisedStoreSetup } from './authorized-store.ts';
 import { anyone, authorise, type Caller, withoutExpiry } from './caller.ts';
 import { AccessControl } from './caller-permissions.ts';
 import type { CountedMethod } from './request-counts.ts';
-import { ValidatedWrites } from './schemas/checked-writes.ts';
+import { ValidatedWrites } from './schemas/validated-writes.ts';
 import type { AsyncSchemaValidator } from './schemas/schema-job.ts';
 import { type CallerStore, Service, type ServiceOptions } from './service.ts';
 import { Watches, WatchPermissions, type WatchSource } from './watches.ts';

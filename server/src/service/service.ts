@@ -7,7 +7,7 @@ import {
   TableError,
   type UnaryMethodName,
 } from '@lockstep/client/protocol';
-import type { Place, QueuePosition } from '../core/standing.ts';
+import type { Place, QueuePosition } from '../core/queue-position.ts';
 import type { ServiceReadings, StoreReadings } from '../metrics/readings.ts';
 import type {
   BackupOptions,
@@ -24,7 +24,7 @@ import type {
 } from '../store.ts';
 import type { Authenticator } from './auth/authenticator.ts';
 import type { Caller } from './caller.ts';
-import { frameBytesFor, type RequestLimits, defaultLimits } from './checks.ts';
+import { frameBytesFor, type RequestLimits, defaultLimits } from './request-validation.ts';
 import { type CountedMethod, RequestCounts } from './request-counts.ts';
 import { RequestHistory } from './request-history.ts';
 import type { Watches } from './watches.ts';

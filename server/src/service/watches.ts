@@ -11,7 +11,7 @@ import type {
 } from '../store.ts';
 import { authorise, type Caller, withoutExpiry } from './caller.ts';
 import type { AccessControl } from './caller-permissions.ts';
-import { checkRange } from './checks.ts';
+import { checkRange } from './request-validation.ts';
 
 /** Where the watches of one connection get their events. */
 export interface WatchSource {

@@ -9,7 +9,7 @@ import { directoryFailed, SystemDisk } from '../io/system-disk.ts';
 import { openDirectory } from '../member/bootstrap.ts';
 import { readDataDirectory } from '../storage/data-directory.ts';
 import { DataDirectoryError } from '../storage/errors.ts';
-import { close } from './data.ts';
+import { close } from './open-data.ts';
 import { bootstrapOptions } from './member-options.ts';
 
 /** Damaged files and an interrupted restore count as data, whereas an interrupted bootstrap does not. */

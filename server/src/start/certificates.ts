@@ -1,7 +1,7 @@
 import { messageOf } from '@lockstep/client/internal/base';
 import { type MemberConfig, splitAddress, type UpstreamTls } from '../config/config.ts';
 import type { TlsSettings } from '../config/tls.ts';
-import { firstToExpireOf, type Purpose, type Validity } from '../io/tls/certificate-flaws.ts';
+import { firstToExpireOf, type Purpose, type Validity } from '../io/tls/certificate-problems.ts';
 import { certificatesIn, checkKeyPair, readTextOf } from '../io/tls/pem-files.ts';
 import { TlsIdentity } from '../io/tls/tls-identity.ts';
 import type { CertificateReading } from '../metrics/readings.ts';

@@ -6,7 +6,7 @@ export {
   /** @deprecated Not meant for applications. */ type CheckedMember,
   /** @deprecated Not meant for applications. */ checkGateway,
   /** @deprecated Not meant for applications. */ checkMember,
-} from './check.ts';
+} from './preflight.ts';
 export {
   /** @deprecated Not meant for applications. */ type RunningGateway,
   /** @deprecated Not meant for applications. */ runGateway,

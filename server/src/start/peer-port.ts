@@ -1,7 +1,7 @@
 /** Opens the peer port of a member. */
 import { formatAddress } from '@lockstep/client/internal/base';
 import { checkedAddress, isHostError, listenFailure } from '../api/connections/listeners.ts';
-import { isLoopback, portOf } from '../config/advertised.ts';
+import { isLoopback, portOf } from '../config/advertise-address.ts';
 import { type MemberConfig, splitAddress } from '../config/config.ts';
 import { openPeerPortWarning } from '../config/member.ts';
 import type { TcpPeerNetwork } from '../io/tcp-peer-network.ts';

@@ -3,15 +3,15 @@
  * cause split brain.
  */
 import { promisify } from 'node:util';
-import { isLoopback } from '../config/advertised.ts';
+import { isLoopback } from '../config/advertise-address.ts';
 import { type MemberConfig, splitAddress } from '../config/config.ts';
 import { isUntouched, latestMembers, type Recovered } from '../member/bootstrap.ts';
 import { type ClusterMember, lookUpCluster } from '../member/membership/cluster-lookup.ts';
-import { expectsMemberAt } from '../member/membership/strangers.ts';
-import { Survey, type SurveyPorts, presenceDefaults } from '../member/membership/survey.ts';
+import { expectsMemberAt } from '../member/membership/foreign-peers.ts';
+import { Survey, type SurveyPorts, presenceDefaults } from '../member/membership/peer-survey.ts';
 import type { Presence, Stage } from '../member/peers/frame.ts';
 import type { Disk } from '../ports.ts';
-import { readSupersededReason, stayDownSentence, markSuperseded } from '../storage/gave-way.ts';
+import { readSupersededReason, stayDownSentence, markSuperseded } from '../storage/superseded-marker.ts';
 import { foundingIdOf } from './member-options.ts';
 import { isOwnClusterRunning, type StartingMember, type Verdict, decideStart } from './split-brain-guard.ts';
 

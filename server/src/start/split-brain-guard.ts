@@ -2,7 +2,7 @@
  * Decides whether a starting member may serve, based on what is running at the other peer
  * addresses.
  */
-import { expectsMemberAt, describeMember } from '../member/membership/strangers.ts';
+import { expectsMemberAt, describeMember } from '../member/membership/foreign-peers.ts';
 import type { Presence } from '../member/peers/frame.ts';
 import { joinAdvice } from '../member/peers/links.ts';
 

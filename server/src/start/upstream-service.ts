@@ -3,18 +3,18 @@ import type { ClusterId } from '@lockstep/client/protocol';
 import { UpstreamAuthentication } from '../gateway/authentication.ts';
 import { ReadCache } from '../gateway/cache/read-cache.ts';
 import { UpstreamCluster, type UpstreamClusterOptions } from '../gateway/cluster.ts';
-import { RestoreDetector } from '../gateway/cluster-history.ts';
-import { type OpenMembersOptions, openMembers } from '../gateway/lockstep/recognition.ts';
+import { RestoreDetector } from '../gateway/restore-detector.ts';
+import { type OpenMembersOptions, openMembers } from '../gateway/lockstep/detect-lockstep.ts';
 import { MemberConnections } from '../gateway/member-connections.ts';
-import { type ReplacementHistory, ClusterReplacements } from '../gateway/replacements.ts';
+import { type ReplacementHistory, ClusterReplacements } from '../gateway/cluster-replacements.ts';
 import { GatewayService } from '../gateway/service.ts';
-import { StatusPoller, type StatusReports } from '../gateway/status-polls.ts';
+import { StatusPoller, type StatusReports } from '../gateway/status-poller.ts';
 import { UpstreamStore } from '../gateway/store.ts';
 import { UpstreamWatches } from '../gateway/watch/upstream-watches.ts';
 import type { Clock } from '../ports.ts';
 import type { Service } from '../service/service.ts';
 import { version } from '../version.ts';
-import type { Closers } from './clients.ts';
+import type { Closers } from './client-port.ts';
 
 const refreshMs = 10_000;
 /** Rebooting a host that runs a member depends on these health checks. */

@@ -11,7 +11,7 @@ import { MachineRestorer } from '../../src/core/machine-restorer.ts';
 import { deleteRangeMessage, putMessage } from '../../src/core/messages/requests.ts';
 import type { KeyValue, WatchEvent } from '../../src/core/model.ts';
 import { Pace } from '../../src/core/mvcc/pace.ts';
-import { readChanges, readAsOf } from '../../src/core/mvcc/past.ts';
+import { readChanges, readAsOf } from '../../src/core/mvcc/history-reads.ts';
 
 const none = '' as ByteString;
 const everyKey = { key: '\0' as ByteString, rangeEnd: '\0' as ByteString };

@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { runScript } from '../../../test/support/golden.ts';
-import { RaftScript } from '../support/raft/verbs.ts';
+import { RaftScript } from '../support/raft/commands.ts';
 
 const folder = fileURLToPath(new URL('./raft/', import.meta.url));
 

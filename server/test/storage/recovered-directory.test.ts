@@ -9,7 +9,7 @@ import {
   segmentBytes,
   withMember,
 } from '../../../test/support/saved-state.ts';
-import { killAtEachChange } from '../support/cut-off.ts';
+import { killAtEachChange } from '../support/crash-points.ts';
 
 test('the next recovery reverts an interrupted one, and changes nothing else without confirmation', async (t) => {
   const { directory, dataDir, revision } = await savedState(t);

@@ -10,7 +10,7 @@ import {
   withMember,
 } from '../../../test/support/saved-state.ts';
 import { runScript } from '../../../test/support/script-process.ts';
-import { killAtEachChange } from '../support/cut-off.ts';
+import { killAtEachChange } from '../support/crash-points.ts';
 import { mountedOn } from '../support/mounts.ts';
 
 const alone = {

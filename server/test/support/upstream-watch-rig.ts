@@ -1,5 +1,5 @@
 import { noLease } from '../../src/core/model.ts';
-import { RestoreDetector } from '../../src/gateway/cluster-history.ts';
+import { RestoreDetector } from '../../src/gateway/restore-detector.ts';
 import {
   UpstreamWatches,
   type UpstreamWatchesOptions,

@@ -4,7 +4,7 @@ import type { WebSocket } from 'ws';
 import { at } from '../clusters.ts';
 import { keyName } from '../one-member.ts';
 import { median } from '../statistics.ts';
-import { type StressRow, tally } from './burden-row.ts';
+import { type StressRow, tally } from './stress-row.ts';
 import { call, post } from './call.ts';
 import { largeRange, newConnectionMs, openWebSocket, putLargeValues } from './connections.ts';
 import { OtherClient } from './other-client.ts';

@@ -1,6 +1,6 @@
 import type { Argument, Command, Option } from 'commander';
 import { buildProgram } from '../../../cli/src/program.ts';
-import { processIo } from '../../../cli/src/shell/io.ts';
+import { processIo } from '../../../cli/src/framework/io.ts';
 import { lockstep } from '../../support/command.ts';
 
 export async function commandFacts(): Promise<string[]> {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LiveCache, Maintenance, Members } from '@lockstep/client';
-import { HealthEndpoints } from '../../../server/src/api/json/http/health-pages.ts';
+import { HealthEndpoints } from '../../../server/src/api/json/http/health-endpoints.ts';
 import { faults, foreverMs } from './faults.ts';
 import { Stage } from './stage.ts';
 

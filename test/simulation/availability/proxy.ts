@@ -1,4 +1,4 @@
-import { HealthEndpoints } from '../../../server/src/api/json/http/health-pages.ts';
+import { HealthEndpoints } from '../../../server/src/api/json/http/health-endpoints.ts';
 import type { EtcdMember } from '../gateways/etcd-member.ts';
 import type { EtcdWorld } from '../gateways/etcd-world.ts';
 

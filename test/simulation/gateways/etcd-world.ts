@@ -11,7 +11,7 @@ import {
   configOf,
   memberNames,
 } from '../../../server/testing/cluster-options.ts';
-import { EventPump } from '../../../server/testing/pump.ts';
+import { EventPump } from '../../../server/testing/event-pump.ts';
 import { SimMember, type SimWorld } from '../../../server/testing/sim-member.ts';
 import { SimNetwork } from '../../../server/testing/sim-network.ts';
 import { SimTime, wallStartMs } from '../../../server/testing/sim-time.ts';

@@ -6,7 +6,7 @@ import type { PlantedBug } from './planted-bug.ts';
 import { raftBugs } from './raft-bugs.ts';
 import { readBugs } from './read-bugs.ts';
 import { rebootBugs } from './reboot-bugs.ts';
-import { splitBrainBugs } from './slip-bugs.ts';
+import { splitBrainBugs } from './split-brain-bugs.ts';
 import { stateBugs } from './state-bugs.ts';
 import { storageBugs } from './storage-bugs.ts';
 import { watchBugs } from './watch-bugs.ts';

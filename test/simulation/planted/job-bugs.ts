@@ -22,7 +22,7 @@ export const jobBugs: readonly PlantedBug[] = [
     name: 'leader-not-restarted-after-an-error',
     edits: [
       {
-        file: `${election}/running.ts`,
+        file: `${election}/leader-loop.ts`,
         find: 'if (failed && restartOnError && !wasLost)',
         replace: 'if (failed && restartOnError && metOutage)',
       },
@@ -187,12 +187,12 @@ export const jobBugs: readonly PlantedBug[] = [
     name: 'job-cut-off-by-close',
     edits: [
       {
-        file: `${election}/running.ts`,
+        file: `${election}/leader-loop.ts`,
         find: 'served.then(end, end);',
         replace: 'end();',
       },
       {
-        file: `${jobs}/job-call.ts`,
+        file: `${jobs}/call-task.ts`,
         find: 'keepOpen(client, isCaller, undefined, () => what);',
         replace: '() => {};',
       },

@@ -104,7 +104,7 @@ export const lockBugs: readonly PlantedBug[] = [
     name: 'lock-turn-after-any-deletion',
     edits: [
       {
-        file: 'server/src/service/turns.ts',
+        file: 'server/src/service/lock-turns.ts',
         find: 'const hasTurn = !isGone && wait.isOnly && !more;',
         replace: 'const hasTurn = !isGone;',
       },

@@ -14,7 +14,7 @@ export const rebootBugs: readonly PlantedBug[] = [
     name: 'zone-limit-ignored',
     edits: [
       {
-        file: `${policy}/rules/limit-blocks.ts`,
+        file: `${policy}/rules/limit-rules.ts`,
         find: '{ zoneLimit: limit }',
         replace: '{ limit }',
       },
@@ -59,7 +59,7 @@ export const rebootBugs: readonly PlantedBug[] = [
   },
   {
     name: 'canary-period-counted-from-boot',
-    edits: [{ file: `${policy}/passes.ts`, find: 'Math.max(since, at)', replace: 'since' }],
+    edits: [{ file: `${policy}/canary-passes.ts`, find: 'Math.max(since, at)', replace: 'since' }],
     effect: 'Healthy time before an installation counts toward its canary period.',
     world: 'liveness',
     seeds: 40,
@@ -89,7 +89,7 @@ export const rebootBugs: readonly PlantedBug[] = [
   {
     name: 'canary-failure-does-not-block',
     edits: [
-      { file: `${policy}/version-stops.ts`, find: 'group === name', replace: 'group !== name' },
+      { file: `${policy}/blocked-versions.ts`, find: 'group === name', replace: 'group !== name' },
     ],
     effect: 'An update that has failed on its canary continues to roll out.',
     world: 'updates',

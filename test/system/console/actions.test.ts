@@ -8,7 +8,7 @@ import type { Page } from 'playwright-core';
 import { noBrowser } from '../../support/browser.ts';
 import { until } from '../../support/processes.ts';
 import { button, ConsoleSuite, confirm, logIn, shows } from '../support/console-page.ts';
-import { stageFailingJob, stageFleet, stageStuckLock, writeHost } from '../support/night.ts';
+import { stageFailingJob, stageFleet, stageStuckLock, writeHost } from '../support/troubled-cluster.ts';
 
 describe('the actions of the console', { skip: noBrowser }, () => {
   const suite = new ConsoleSuite();

@@ -6,13 +6,13 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import { pipeline } from 'node:stream';
 import { test } from 'node:test';
 import { chromium } from 'playwright-core';
-import { variablesIn } from '../../../cli/src/set-up/settings-file.ts';
+import { variablesIn } from '../../../cli/src/setup/settings-file.ts';
 import { browserPath, noBrowser } from '../../support/browser.ts';
 import { freePortRun } from '../../support/ports.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 import { blocksOf } from '../manual/blocks.ts';
 import { logIn } from '../support/console-page.ts';
-import { SetupHost } from '../support/set-up-host.ts';
+import { SetupHost } from '../support/setup-host.ts';
 
 const noCertutil = !existsSync('/usr/bin/certutil') && "install Debian's package libnss3-tools";
 

@@ -6,7 +6,7 @@ import { connect, createServer as createTcpServer } from 'node:net';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { serversIn } from '../../../recipes/reboot-coordinator/src/node/balancer/statistics-page.ts';
+import { serversIn } from '../../../recipes/reboot-coordinator/src/node/balancer/stats-page.ts';
 import { HaproxyModel } from '../../../recipes/reboot-coordinator/test/support/backends/haproxy-model.ts';
 import { freePorts } from '../../support/ports.ts';
 import { noProxies, startHaproxy } from '../support/reverse-proxies.ts';

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { statusLines } from '../../../cli/src/reboots/status/status-lines.ts';
 import { fleetConcerns } from '../../../console/src/reboots/fleet-concerns.ts';
-import { viewModelOf } from '../../../console/src/reboots/fleet-picture.ts';
+import { viewModelOf } from '../../../console/src/reboots/fleet-view-model.ts';
 import { startFleet } from '../../../recipes/reboot-coordinator/test/support/fleet.ts';
 
 const file = new URL('troubles.txt', import.meta.url);

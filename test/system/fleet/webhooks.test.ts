@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { httpPost } from '../../../recipes/reboot-coordinator/src/node/server/webhook-post.ts';
 import { startLockstep } from '../../support/command.ts';
-import { MemberWithCli } from '../../support/commanded-member.ts';
+import { MemberWithCli } from '../../support/member-with-cli.ts';
 import { temporaryDirectory, until } from '../../support/processes.ts';
 
 async function startReceiver(t) {

@@ -8,7 +8,7 @@ import type { ByteString } from '@lockstep/client/protocol';
 import { KV } from '../../../server/src/etcd/gen/rpc_pb.ts';
 import { arrayOf } from '../../../server/src/etcd/messages/scalars.ts';
 import { UpstreamCluster } from '../../../server/src/gateway/cluster.ts';
-import { RestoreDetector } from '../../../server/src/gateway/cluster-history.ts';
+import { RestoreDetector } from '../../../server/src/gateway/restore-detector.ts';
 import type { UpstreamWatchStream } from '../../../server/src/gateway/watch/gateway-stream.ts';
 import { UpstreamWatches } from '../../../server/src/gateway/watch/upstream-watches.ts';
 import { SystemClock } from '../../../server/src/io/system-clock.ts';

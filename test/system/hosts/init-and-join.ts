@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { write } from '../../support/installed-package.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 import { codeOf } from '../manual/blocks.ts';
-import { SetupHost } from '../support/set-up-host.ts';
+import { SetupHost } from '../support/setup-host.ts';
 import type { Fleet } from './fleet.ts';
 import { endpoint, statisticsPage } from './manual.ts';
 import { outside } from './network.ts';

@@ -1,10 +1,10 @@
 import { copyFileSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { memberUnit } from '../../../cli/src/set-up/machine.ts';
+import { memberUnit } from '../../../cli/src/setup/machine.ts';
 import { read, root } from '../../lint/sources.ts';
 import { lockstepScript } from '../../support/built-command.ts';
-import { SetupHost } from '../support/set-up-host.ts';
+import { SetupHost } from '../support/setup-host.ts';
 import { Running } from './shell.ts';
 
 /** The only real programs on the path of a machine, so that a page cannot change the host of the test. */

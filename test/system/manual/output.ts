@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { Answer } from '../../../cli/src/shell/index.ts';
+import type { Answer } from '../../../cli/src/framework/index.ts';
 
 /** Returns what a command prints for this answer. */
 export function linesOf({ text }: Answer): string {

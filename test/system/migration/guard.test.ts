@@ -8,7 +8,7 @@ import type {
   WatchCreateRequest,
   WatchRequestSchema,
 } from '../../../server/src/etcd/gen/rpc_pb.ts';
-import { rangeOfPrefix, ClusterClient } from '../../../server/src/etcd/migration/side.ts';
+import { rangeOfPrefix, ClusterClient } from '../../../server/src/etcd/migration/cluster-client.ts';
 import { TargetGuard } from '../../../server/src/etcd/migration/target-guard.ts';
 import { WatchFeed } from '../../../server/src/etcd/migration/watch-feed.ts';
 import {

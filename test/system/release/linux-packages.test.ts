@@ -18,7 +18,7 @@ import { fileURLToPath } from 'node:url';
 import { run, write } from '../../support/installed-package.ts';
 import { freePortRun } from '../../support/ports.ts';
 import { atExit, http, temporaryDirectory, until } from '../../support/processes.ts';
-import { assertCliComplete } from '../support/whole-command.ts';
+import { assertCliComplete } from '../support/packaged-cli.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));

@@ -8,7 +8,7 @@ import { lockstep, temporaryDirectory, until } from '../../support/processes.ts'
 import { startCluster } from '../../support/real-cluster.ts';
 import { codeOf } from '../manual/blocks.ts';
 import { noPatroni, PatroniNode } from './patroni-node.ts';
-import { FakeHost } from './pretended-host.ts';
+import { FakeHost } from './fake-host.ts';
 
 const section = 'docs/reboots/load-balancers.md: PostgreSQL with Patroni';
 const withinMs = 240_000;

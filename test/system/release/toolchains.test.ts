@@ -21,7 +21,7 @@ import {
   write,
 } from '../../support/installed-package.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
-import { assertCliComplete } from '../support/whole-command.ts';
+import { assertCliComplete } from '../support/packaged-cli.ts';
 
 const tools = fileURLToPath(new URL('toolchains/', import.meta.url));
 const modules = join(tools, 'node_modules');

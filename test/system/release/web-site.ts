@@ -13,7 +13,7 @@ import { http, temporaryDirectory, until } from '../../support/processes.ts';
 import { startCluster } from '../../support/real-cluster.ts';
 import { isListening, Server } from '../../support/server.ts';
 import { codeOf } from '../manual/blocks.ts';
-import { FakeHost } from './pretended-host.ts';
+import { FakeHost } from './fake-host.ts';
 
 export const withinMs = 240_000;
 const forHaproxy = 'docs/reboots/load-balancers.md: Web servers behind HAProxy';

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { localAccess } from '../../../cli/src/reboots/set-up/local-access.ts';
-import { agentUnit, memberUnit } from '../../../cli/src/set-up/machine.ts';
+import { localAccess } from '../../../cli/src/reboots/setup/local-access.ts';
+import { agentUnit, memberUnit } from '../../../cli/src/setup/machine.ts';
 import { commandOf } from '../../released/build.ts';
 import { unpack } from '../../released/data/archive.ts';
 import { holdPort } from '../../released/data/port-lock.ts';
@@ -13,7 +13,7 @@ import { releasesSince } from '../../released/releases.ts';
 import { lockstep } from '../../support/command.ts';
 import { freePortRun } from '../../support/ports.ts';
 import { Program, until } from '../../support/processes.ts';
-import { filesOf, SetupHost } from '../support/set-up-host.ts';
+import { filesOf, SetupHost } from '../support/setup-host.ts';
 
 for (const release of releasesSince('19bf1c8')) {
   test(`the member and agent of a host from ${release} start, and only init creates a cluster there`, async (t) => {

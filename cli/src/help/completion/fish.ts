@@ -1,5 +1,5 @@
 import { wordsAt } from './tables.ts';
-import type { KnownCommand, KnownOption, Values, CommandTree } from './vocabulary.ts';
+import type { KnownCommand, KnownOption, Values, CommandTree } from './command-tree.ts';
 
 /** Supports fish 3 and later. */
 export function fishCompletion({ commands }: CommandTree): string {

@@ -1,4 +1,4 @@
-import { type OptionsOf, repeated, underHeading } from '../../shell/index.ts';
+import { type OptionsOf, repeated, underHeading } from '../../framework/index.ts';
 
 export const stateDirDefault = '/var/lib/lockstep-reboot';
 

@@ -1,5 +1,5 @@
 import type { AgentRole } from '@lockstep/reboot-coordinator/internal';
-import { printableText, shellWord, defineCommand, withClient } from '../../shell/index.ts';
+import { printableText, shellWord, defineCommand, withClient } from '../../framework/index.ts';
 
 export const agentRole = defineCommand({
   usage: 'agent-role <host>',

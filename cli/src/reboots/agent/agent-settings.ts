@@ -9,7 +9,7 @@ import {
 } from '@lockstep/reboot-coordinator/internal/node';
 import { LinuxHost, type LinuxHostOptions, parseSource } from '@lockstep/reboot-coordinator/node';
 import { PolicyError } from '@lockstep/reboot-coordinator/policy';
-import { durationMs, UsageError } from '../../shell/index.ts';
+import { durationMs, UsageError } from '../../framework/index.ts';
 import { labelsOf } from '../labels.ts';
 import { orUsageError } from '../usage-errors.ts';
 import type { AgentOptions } from './agent-options.ts';

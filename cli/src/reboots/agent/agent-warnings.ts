@@ -1,7 +1,7 @@
 /** Warnings about settings with which the agent works, but probably not as its operator expects. */
 
 import { Auth, type Client, LockstepError, pause } from '@lockstep/client';
-import { isUnanswered } from '../../shell/index.ts';
+import { isUnanswered } from '../../framework/index.ts';
 import type { AgentOptions } from './agent-options.ts';
 
 const retryMs = 5_000;

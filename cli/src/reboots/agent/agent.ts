@@ -1,4 +1,4 @@
-import { defineCommand, warn } from '../../shell/index.ts';
+import { defineCommand, warn } from '../../framework/index.ts';
 import { agentOptions } from './agent-options.ts';
 
 export const agent = defineCommand({

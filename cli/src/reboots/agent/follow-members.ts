@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type Client, LockstepError, Members } from '@lockstep/client';
 import { messageOf } from '@lockstep/client/internal/base';
 import { replaceFile } from '@lockstep/client/internal/node';
-import { readIfAny } from '../../set-up/changes.ts';
+import { readIfAny } from '../../setup/host-changes.ts';
 import { type KnownMembers, knownMembersFile } from './known-members.ts';
 
 interface FollowOptions {

@@ -14,8 +14,8 @@ import {
   Messenger,
   storeKeyCheck,
 } from '@lockstep/reboot-coordinator/node';
-import { pathsBelow } from '../../set-up/paths.ts';
-import { serveLiveness } from '../../shell/alive.ts';
+import { pathsBelow } from '../../setup/paths.ts';
+import { serveLiveness } from '../../framework/liveness.ts';
 import {
   type Answer,
   type Context,
@@ -26,11 +26,11 @@ import {
   untilStopped,
   warn,
   withClient,
-} from '../../shell/index.ts';
-import { onReload } from '../../shell/on-reload.ts';
+} from '../../framework/index.ts';
+import { onReload } from '../../framework/on-reload.ts';
 import { SystemdNotifications } from '../../systemd/notifications.ts';
 import { closeWithoutStore } from '../close-without-store.ts';
-import { deduplicateLog } from '../without-repeats.ts';
+import { deduplicateLog } from '../deduplicate-log.ts';
 import { type AgentOptions, stateDirDefault } from './agent-options.ts';
 import { type AgentSettings, agentSettings } from './agent-settings.ts';
 import { optionWarnings, storeWarnings } from './agent-warnings.ts';

@@ -9,7 +9,7 @@ import {
   trialsEndedText,
 } from '@lockstep/reboot-coordinator/internal/node';
 import { LinuxHost, switchTrialsOff, switchTrialsOn } from '@lockstep/reboot-coordinator/node';
-import type { Io } from '../../shell/index.ts';
+import type { Io } from '../../framework/index.ts';
 
 /** @returns a sentence for the log if the settings were changed. @throws Error */
 export async function syncTrialBoot(

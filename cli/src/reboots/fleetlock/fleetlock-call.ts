@@ -1,6 +1,6 @@
 import { httpRequest, reasonOf, textOf } from '@lockstep/reboot-coordinator/internal/node';
 import pRetry from 'p-retry';
-import { signalCode } from '../../shell/child-process.ts';
+import { signalCode } from '../../framework/child-process.ts';
 import {
   type Context,
   exitCodes,
@@ -9,7 +9,7 @@ import {
   stopSignals,
   type WaitTime,
   warn,
-} from '../../shell/index.ts';
+} from '../../framework/index.ts';
 export interface FleetLockTarget {
   readonly url: URL;
   readonly group: string;

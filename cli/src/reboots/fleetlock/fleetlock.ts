@@ -5,7 +5,7 @@ import {
   UsageError,
   defineCommand,
   waitTime,
-} from '../../shell/index.ts';
+} from '../../framework/index.ts';
 import type { FleetLockTarget } from './fleetlock-call.ts';
 
 const holderOptions = {

@@ -7,7 +7,7 @@ import {
   type RebootServerOptions,
   type RebootServerTls,
 } from '@lockstep/reboot-coordinator/internal/node';
-import { serveLiveness } from '../../shell/alive.ts';
+import { serveLiveness } from '../../framework/liveness.ts';
 import {
   type Context,
   exitCodes,
@@ -17,11 +17,11 @@ import {
   printableText,
   warn,
   withClient,
-} from '../../shell/index.ts';
-import { onReload } from '../../shell/on-reload.ts';
+} from '../../framework/index.ts';
+import { onReload } from '../../framework/on-reload.ts';
 import { SystemdNotifications } from '../../systemd/notifications.ts';
 import { closeWithoutStore } from '../close-without-store.ts';
-import { deduplicateLog } from '../without-repeats.ts';
+import { deduplicateLog } from '../deduplicate-log.ts';
 
 const historyRetryMs = 2_000;
 /** The interval at which renewed certificates are read, also without SIGHUP. */

@@ -6,7 +6,7 @@ import {
   repeated,
   UsageError,
   defineCommand,
-} from '../../shell/index.ts';
+} from '../../framework/index.ts';
 
 const serveOptions = {
   '--listen <host:port>': { help: 'listen address', default: '127.0.0.1:3333' },

@@ -15,14 +15,14 @@ import {
   show,
   UsageError,
   warn,
-} from '../../shell/index.ts';
-import { statsPageWarnings } from '../haproxy-set-up.ts';
+} from '../../framework/index.ts';
+import { statsPageWarnings } from '../haproxy-setup.ts';
 import { withOperator } from '../operator.ts';
-import { fleetAnswer, fleetText, groupText, groupValue } from './policy-answers.ts';
+import { fleetAnswer, fleetText, groupText, groupValue } from './policy-output.ts';
 import { confirmChange, previewLines, printUndoHint, warnIfUnconfirmed } from './policy-effects.ts';
 import type { SettingOptions } from './setting-options.ts';
 import { fleetChange, groupChange, webhooksIn } from './setting-values.ts';
-import { visibleWebhooks } from './shown-webhooks.ts';
+import { visibleWebhooks } from './visible-webhooks.ts';
 
 type Calendar = Pick<FleetPolicy, 'timeZone' | 'windows' | 'blackouts'>;
 

@@ -1,8 +1,8 @@
 import { fleetRows, groupRows } from '@lockstep/reboot-coordinator/internal/description';
-import { group, printableText, repeated, defineCommand, warn } from '../../shell/index.ts';
+import { group, printableText, repeated, defineCommand, warn } from '../../framework/index.ts';
 import { withOperator } from '../operator.ts';
 import { parseForOption } from '../option-values.ts';
-import { fleetAnswer, groupsAnswer } from './policy-answers.ts';
+import { fleetAnswer, groupsAnswer } from './policy-output.ts';
 import { settingOptions } from './setting-options.ts';
 
 const changeOptions = {
@@ -157,7 +157,7 @@ lockstep reboot fleet get
 lockstep reboot fleet get --output table`,
       table: true,
       async run(context) {
-        const { visibleWebhooks } = await import('./shown-webhooks.ts');
+        const { visibleWebhooks } = await import('./visible-webhooks.ts');
         return withOperator(context, async (operator) =>
           fleetAnswer(await operator.fleetPolicy(), await visibleWebhooks(operator)),
         );

@@ -8,7 +8,7 @@ import {
   settingWords,
   unsetText,
 } from '@lockstep/reboot-coordinator/internal/description';
-import { type OptionTable, repeated } from '../../shell/index.ts';
+import { type OptionTable, repeated } from '../../framework/index.ts';
 
 /** The values of the options, by their names in camel case. */
 export type SettingOptions = Readonly<Record<string, string | readonly string[] | boolean>>;

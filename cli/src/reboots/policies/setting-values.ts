@@ -9,7 +9,7 @@ import {
   type SettingRow,
 } from '@lockstep/reboot-coordinator/internal/description';
 import { parseLimit, Schedule, storedCalendar } from '@lockstep/reboot-coordinator/internal/policy';
-import { durationMs, readFileArgument, UsageError, wholeNumber } from '../../shell/index.ts';
+import { durationMs, readFileArgument, UsageError, wholeNumber } from '../../framework/index.ts';
 import { orUsageError } from '../usage-errors.ts';
 import { optionNames, type SettingOptions } from './setting-options.ts';
 

@@ -31,7 +31,7 @@ import {
   show,
   type Table,
   untilStopped,
-} from '../../shell/index.ts';
+} from '../../framework/index.ts';
 import { hostsWith } from '../labels.ts';
 import { operatorOf, withOperator } from '../operator.ts';
 import { statusLines } from './status-lines.ts';

@@ -28,7 +28,7 @@ import {
   problemText,
   showLimit,
 } from '@lockstep/reboot-coordinator/internal/policy';
-import { type Colours, pluralize, printableText } from '../../shell/index.ts';
+import { type Colours, pluralize, printableText } from '../../framework/index.ts';
 
 export interface StatusView {
   readonly colours: Colours;

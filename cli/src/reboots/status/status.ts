@@ -1,4 +1,4 @@
-import { repeated, UsageError, defineCommand } from '../../shell/index.ts';
+import { repeated, UsageError, defineCommand } from '../../framework/index.ts';
 import { once } from '../option-values.ts';
 
 export const statusCommands = [

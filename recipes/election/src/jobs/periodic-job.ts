@@ -14,7 +14,7 @@ import {
 import { Run } from '@lockstep/locks/internal';
 import { candidateRules, Election, type ElectionOptions, jobRunRules } from '../election.ts';
 import { ElectionKeys } from '../keys.ts';
-import type { RunOptions } from '../running.ts';
+import type { RunOptions } from '../leader-loop.ts';
 import type { Term } from '../term.ts';
 import { CronPlan } from './cron-plan.ts';
 import { CronSchedule } from './cron-schedule.ts';

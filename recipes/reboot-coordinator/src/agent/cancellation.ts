@@ -5,7 +5,7 @@ import type { SlotHolder } from '../policy/records/phases.ts';
 import { HostRefusedError } from '../store/errors.ts';
 import { isAtStepOf } from './advance.ts';
 import type { AgentContext } from './context.ts';
-import { whyRequestCanceled } from './order.ts';
+import { whyRequestCanceled } from './manual-reboot.ts';
 
 export const notPermitted = 'the reboot was no longer allowed';
 

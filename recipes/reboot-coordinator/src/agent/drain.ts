@@ -15,10 +15,10 @@ import { type AgentContext, checksOf, hookFactsOf, policyOf } from './context.ts
 import { type GiveUpReason, giveUp, yieldSlot } from './give-up.ts';
 import type { HookResult, OnWait } from './host.ts';
 import { pendingUpdates } from './installation.ts';
-import { manualRebootOf, whyRequestCanceled } from './order.ts';
-import { recordPatchIssue, obstacleFor } from './request-updates.ts';
-import { checkBeforeDrain, checkLastServer, watchLastServer } from './spares.ts';
-import { syncBlockedUpdates, ifVersionAllowed, wouldBootBlocked } from './stopped.ts';
+import { manualRebootOf, whyRequestCanceled } from './manual-reboot.ts';
+import { recordPatchIssue, obstacleFor } from './update-poller.ts';
+import { checkBeforeDrain, checkLastServer, watchLastServer } from './backend-capacity.ts';
+import { syncBlockedUpdates, ifVersionAllowed, wouldBootBlocked } from './blocked-updates.ts';
 
 /**
  * Long enough to elect a coordinator, check its conditions and have other hosts rerun their checks.

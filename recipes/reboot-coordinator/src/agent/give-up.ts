@@ -9,7 +9,7 @@ import { requestRerun } from '../policy/steps/health.ts';
 import { markFailed, returnSlot, markVerifying, returnUnusedSlot } from '../policy/steps/slots.ts';
 import { advance } from './advance.ts';
 import { type AgentContext, newBootOf } from './context.ts';
-import { manualRebootOf } from './order.ts';
+import { manualRebootOf } from './manual-reboot.ts';
 import { undrainWhenReady } from './undrain.ts';
 
 export interface GiveUpReason {

@@ -1,7 +1,7 @@
 import { type Compare, compare, op, pause, Session } from '@lockstep/client';
 import type { AliveRecord } from '../policy/records/records.ts';
 import { readAlive } from '../policy/records/stored-records.ts';
-import { recordClone } from '../policy/steps/refusals.ts';
+import { recordClone } from '../policy/steps/duplicate-ids.ts';
 import { cloneAdvice } from '../policy/steps/registration.ts';
 import { HostRefusedError } from '../store/errors.ts';
 import { recordText } from '../store/fleet-feed.ts';

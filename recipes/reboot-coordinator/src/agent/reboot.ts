@@ -5,7 +5,7 @@ import type { SlotHolder } from '../policy/records/phases.ts';
 import { policyDefaults } from '../policy/records/settings.ts';
 import { type AgentContext, hookFactsOf } from './context.ts';
 import { giveUp } from './give-up.ts';
-import { obstacleFor } from './request-updates.ts';
+import { obstacleFor } from './update-poller.ts';
 
 /**
  * The next session resyncs with the store's clock, and must not find time left to repeat the reboot

@@ -7,7 +7,7 @@ import { fallBackStep, mayFallBack } from './fall-back.ts';
 import { install } from './installation.ts';
 import { type AgentStep, nextAgentStep } from './next-step.ts';
 import { awaitShutdown, reboot } from './reboot.ts';
-import { syncBlockedUpdates } from './stopped.ts';
+import { syncBlockedUpdates } from './blocked-updates.ts';
 import { Verification } from './verification.ts';
 
 /** `own` is the host as it was when the step began. */

@@ -2,7 +2,7 @@ import { pause } from '@lockstep/client';
 import { holdsSlot, type HealthFailure, type RegisteredHost, healthFailureOf } from '../policy/records/phases.ts';
 import { recordUpdateCheck } from '../policy/steps/health.ts';
 import { type AgentContext, hookFactsOf } from './context.ts';
-import { HealthThrottle } from './shown-check.ts';
+import { HealthThrottle } from './health-throttle.ts';
 
 /**
  * `notReady`: the host itself is at fault. `refused`: the cause may lie elsewhere, such as an

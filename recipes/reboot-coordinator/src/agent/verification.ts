@@ -22,7 +22,7 @@ import {
   markVerifying,
 } from '../policy/steps/slots.ts';
 import type { Step } from '../policy/steps/step.ts';
-import { setPatchIssue, unanswered } from '../policy/steps/unknown-need.ts';
+import { setPatchIssue, unanswered } from '../policy/steps/patch-issues.ts';
 import {
   type AgentContext,
   changeInSlot,
@@ -35,7 +35,7 @@ import {
 } from './context.ts';
 import { mayFallBack } from './fall-back.ts';
 import { recordRollbacks } from './rollbacks.ts';
-import { HealthThrottle } from './shown-check.ts';
+import { HealthThrottle } from './health-throttle.ts';
 import { undrainWhenReady } from './undrain.ts';
 
 /** The maximum delay between undrain attempts. */

@@ -6,7 +6,7 @@ import { FleetClock } from '../store/fleet-clock.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 import { versionPriority, waitForSuccessor, waitToCampaign } from './candidates.ts';
 import { Coordinator, type CoordinatorOptions } from './coordinator.ts';
-import { type ElectedOptions, whileElected } from './elected.ts';
+import { type ElectedOptions, whileElected } from './while-elected.ts';
 
 export interface CoordinateOptions extends CoordinatorOptions, Omit<ElectedOptions, 'metadata'> {
   /**

@@ -7,7 +7,7 @@ import {
   optionRule as rule,
 } from '@lockstep/client/internal';
 import { durationOption } from '../description/time.ts';
-import { removalTimeOf } from '../policy/departure.ts';
+import { removalTimeOf } from '../policy/departed-hosts.ts';
 import type { Fleet } from '../policy/fleet.ts';
 import type { FleetHost } from '../policy/fleet-host.ts';
 import { FleetKeys } from '../policy/records/keys.ts';
@@ -23,13 +23,13 @@ import { FleetFeed } from '../store/fleet-feed.ts';
 import { FleetStore } from '../store/fleet-store.ts';
 import { trimHistory } from '../store/history.ts';
 import { isMemberWaiting, MemberHealth, memberCheckMs } from '../store/member-health.ts';
-import { AlertRecorder } from './alert-rows.ts';
+import { AlertRecorder } from './alert-recorder.ts';
 import type { ConditionCheck } from './conditions.ts';
 import { removeHost } from './remove-host.ts';
-import { RestoreGuard } from './store-mark.ts';
+import { RestoreGuard } from './restore-guard.ts';
 import { DecisionWriter } from './write-decisions.ts';
-import { PassRecorder } from './write-passes.ts';
-import { writeBlockOrHalt } from './write-stops.ts';
+import { PassRecorder } from './pass-recorder.ts';
+import { writeBlockOrHalt } from './write-blocks.ts';
 
 export interface CoordinatorOptions {
   /** The fleet's name in the store. Default `reboot`. */

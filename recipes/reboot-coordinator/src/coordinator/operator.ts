@@ -36,7 +36,7 @@ import {
   OperatorActions,
   type PauseOptions,
   type Scope,
-} from './orders.ts';
+} from './operator-actions.ts';
 import {
   type Change,
   type OpenOptions,
@@ -46,7 +46,7 @@ import {
 } from './policies.ts';
 import { type HostPreview, previewHost } from './preview.ts';
 import { removeHost, unknownHost } from './remove-host.ts';
-import type { FleetSnapshot } from './write-stops.ts';
+import type { FleetSnapshot } from './write-blocks.ts';
 
 export interface OperatorOptions {
   /** The fleet's name in the store. Default `reboot`. */

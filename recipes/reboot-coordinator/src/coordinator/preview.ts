@@ -1,4 +1,4 @@
-import { PolicyError } from '../policy/fault.ts';
+import { PolicyError } from '../policy/policy-error.ts';
 import type { Fleet } from '../policy/fleet.ts';
 import type { RebootRequest } from '../policy/records/records.ts';
 import { decodeHost, encodeHost } from '../policy/records/stored-host.ts';
@@ -7,7 +7,7 @@ import { type HostStatus, statusOf } from '../policy/status.ts';
 import { recordCheck } from '../policy/steps/health.ts';
 import { type HostFacts, registerHost } from '../policy/steps/registration.ts';
 import { requestReboot, withPlace } from '../policy/steps/requests.ts';
-import { type PatchIssue, setPatchIssue } from '../policy/steps/unknown-need.ts';
+import { type PatchIssue, setPatchIssue } from '../policy/steps/patch-issues.ts';
 import { HostRefusedError } from '../store/errors.ts';
 
 export interface HostPreview {

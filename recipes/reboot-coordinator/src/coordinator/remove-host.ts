@@ -1,6 +1,6 @@
 import { type CallOptions, compare, op } from '@lockstep/client';
 import { invalid } from '@lockstep/client/internal';
-import { ifValid } from '../policy/fault.ts';
+import { ifValid } from '../policy/policy-error.ts';
 import { decodeHost } from '../policy/records/stored-host.ts';
 import { readHostOf } from '../policy/records/stored-records.ts';
 import { blame } from '../policy/steps/blame.ts';

@@ -11,7 +11,7 @@ import { markCanceled, grantSlot, markRechecked, requireRecheck } from '../polic
 import type { Step } from '../policy/steps/step.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 import { type ConditionCheck, Conditions } from './conditions.ts';
-import { requestReruns } from './roll-call.ts';
+import { requestReruns } from './rerun-checks.ts';
 
 export interface DecisionInput {
   readonly fleet: Fleet;

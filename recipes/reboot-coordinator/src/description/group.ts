@@ -1,4 +1,4 @@
-import { localTimeText } from '../policy/calendar/shown-time.ts';
+import { localTimeText } from '../policy/calendar/format-time.ts';
 import { orderText } from '../policy/records/records.ts';
 import type { FleetStatus, GroupStatus, HostStatus } from '../policy/status.ts';
 import { roundedDuration } from './time.ts';

@@ -4,12 +4,12 @@ import {
   type HostProblem,
   hostProblems,
   problemText,
-} from '../policy/problems-of-host.ts';
+} from '../policy/host-problems.ts';
 import { holdsSlot } from '../policy/records/phases.ts';
 import { decodePhase } from '../policy/records/stored-host.ts';
-import { type Block, waitSentence } from '../policy/rules/block.ts';
+import { type Block, waitSentence } from '../policy/rules/wait-reason.ts';
 import type { FleetStatus, HostStatus } from '../policy/status.ts';
-import { obstacleOf } from '../policy/steps/unknown-need.ts';
+import { obstacleOf } from '../policy/steps/patch-issues.ts';
 import { roundedDuration } from './time.ts';
 
 /** Returns the first problem of these kinds. Its wording doesn't depend on the current time. */

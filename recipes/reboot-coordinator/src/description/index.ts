@@ -2,7 +2,7 @@
  * Describes a fleet's state as text for the CLI, the console and webhooks. The strings contain
  * names and reasons supplied by hosts, so callers must escape them.
  */
-export { isDown } from '../policy/problems-of-host.ts';
+export { isDown } from '../policy/host-problems.ts';
 export { orderText } from '../policy/records/records.ts';
 export {
   fleetRows,
@@ -13,8 +13,8 @@ export {
   type SettingRow,
   settingWords,
 } from '../policy/records/settings.ts';
-export { withoutCure } from '../policy/rules/block.ts';
-export { failedText, hostWord, listText } from '../policy/sentences.ts';
+export { withoutCure } from '../policy/rules/wait-reason.ts';
+export { failedText, hostWord, listText } from '../policy/host-text.ts';
 export { hostsByGroup, openingText, unknownGroupText } from './group.ts';
 export { entryReason, historyLine, historySentence, logLine } from './history.ts';
 export {

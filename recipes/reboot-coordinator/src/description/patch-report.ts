@@ -1,5 +1,5 @@
 /** Answers whether a fleet is patched. */
-import { doubtKinds, firstOf, hostProblems, problemText } from '../policy/problems-of-host.ts';
+import { doubtKinds, firstOf, hostProblems, problemText } from '../policy/host-problems.ts';
 import type { FleetStatus, HostStatus } from '../policy/status.ts';
 import { hostName, reasonText, stateText } from './host.ts';
 import { roundedDuration } from './time.ts';

@@ -1,4 +1,4 @@
-import { isDown } from '../policy/problems-of-host.ts';
+import { isDown } from '../policy/host-problems.ts';
 import type { FleetStatus, HostStatus } from '../policy/status.ts';
 import {
   causeText,

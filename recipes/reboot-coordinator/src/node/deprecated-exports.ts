@@ -46,7 +46,7 @@ export {
 export {
   /** @deprecated Not meant for applications. */ findRivals,
   /** @deprecated Not meant for applications. */ type RivalContext,
-} from './host/rivals.ts';
+} from './host/conflicting-updaters.ts';
 export {
   /** @deprecated Not meant for applications. */ askAll,
   /** @deprecated Not meant for applications. */ autoSources,
@@ -82,7 +82,7 @@ export {
 } from './server/reboot-server.ts';
 export {
   /** @deprecated Not meant for applications. */ sendTrialMessage,
-} from './server/trial-message.ts';
+} from './server/send-test-message.ts';
 export {
   /** @deprecated Not meant for applications. */ areTrialsOn,
   /** @deprecated Not meant for applications. */ whyNoTrials,

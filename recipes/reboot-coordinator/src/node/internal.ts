@@ -6,7 +6,7 @@ export { previewAgent } from './agent/preview.ts';
 export { StateDirectory } from './agent/state-directory.ts';
 export { agentCheckPort } from './balancer/agent-check.ts';
 export { servedAddress } from './balancer/served-address.ts';
-export { pageUrl, readPage } from './balancer/statistics-page.ts';
+export { pageUrl, readPage } from './balancer/stats-page.ts';
 export { parseCheck, runCheck } from './host/checks.ts';
 export { parseCondition } from './host/conditions.ts';
 export { agentCheckOf } from './host/linux-host.ts';
@@ -16,13 +16,13 @@ export {
   importedHolder,
   readMachineId,
 } from './host/machine-id.ts';
-export { idleTimerText } from './host/rivals.ts';
+export { idleTimerText } from './host/conflicting-updaters.ts';
 export * from './http-request.ts';
 export {
   RebootServer,
   type RebootServerOptions,
   type RebootServerTls,
 } from './server/reboot-server.ts';
-export { sendTrialMessage, tryWebhooks } from './server/trial-message.ts';
+export { sendTrialMessage, tryWebhooks } from './server/send-test-message.ts';
 export { trialsEndedText } from './trial-boot/failed-kernel.ts';
 export { areTrialsOn, whyNoTrials } from './trial-boot/grub-settings.ts';

@@ -5,7 +5,7 @@ import type { Fleet } from './fleet.ts';
 import { type FleetHost, nameOf } from './fleet-host.ts';
 import type { Incident } from './incidents.ts';
 import type { GroupDiagnosis, FleetProblem } from './problems.ts';
-import { doubtKinds, firstOf, problemText } from './problems-of-host.ts';
+import { doubtKinds, firstOf, problemText } from './host-problems.ts';
 import { failureOf, stateOf } from './records/phases.ts';
 import type { HistoryEntry } from './records/records.ts';
 import { policyDefaults } from './records/settings.ts';

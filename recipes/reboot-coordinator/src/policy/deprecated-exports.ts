@@ -7,7 +7,7 @@ export {
 } from './calendar/schedule.ts';
 export {
   /** @deprecated Not meant for applications. */ storedCalendar,
-} from './calendar/typed-window.ts';
+} from './calendar/normalize-window.ts';
 export {
   /** @deprecated Not meant for applications. */ parseWindow,
   /** @deprecated Not meant for applications. */ type Window,
@@ -46,7 +46,7 @@ export {
   /** @deprecated Not meant for applications. */ otherCoordinators,
   /** @deprecated Not meant for applications. */ readSlotsElsewhere,
   /** @deprecated Not meant for applications. */ type SlotsElsewhereOptions,
-} from './records/slots-elsewhere.ts';
+} from './records/imported-slots.ts';
 export type {
   /** @deprecated Not meant for applications. */ Circumstances,
 } from './rules/circumstances.ts';
@@ -58,7 +58,7 @@ export {
 } from './rules/decision.ts';
 export {
   /** @deprecated Not meant for applications. */ voterFault,
-} from './rules/host-blocks.ts';
+} from './rules/host-rules.ts';
 export {
   /** @deprecated Not meant for applications. */ statusOf,
 } from './status.ts';

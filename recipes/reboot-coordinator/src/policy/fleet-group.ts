@@ -12,8 +12,8 @@ import type {
 } from './records/records.ts';
 import type { GroupPolicy, Limit } from './records/settings.ts';
 import { breakAfterOf } from './records/settings.ts';
-import { reachThreshold } from './records/stops.ts';
-import { SlotUsage } from './usage.ts';
+import { reachThreshold } from './records/blocks-and-halts.ts';
+import { SlotUsage } from './slot-usage.ts';
 
 /**
  * Whether a group tests updates first, which determines whether a failure blocks the version or

@@ -1,7 +1,7 @@
 import { type Health, holdsSlot, type Phase, soakStateOf, requestOf } from './records/phases.ts';
 import type { AliveRecord, HostRecord, Order } from './records/records.ts';
 import { policyDefaults } from './records/settings.ts';
-import type { Availability } from './usage.ts';
+import type { Availability } from './slot-usage.ts';
 
 /** A host's record, joined with its other keys. Decisions read `phase` and `health`, never the fields behind them. */
 export interface FleetHost {

@@ -4,8 +4,8 @@ import type { FleetHost } from './fleet-host.ts';
 import type { FleetKeys } from './records/keys.ts';
 import type { Order, PaceRecord, UnmetCondition } from './records/records.ts';
 import type { FleetPolicy } from './records/settings.ts';
-import type { SlotUsage } from './usage.ts';
-import type { BlockedVersions } from './version-stops.ts';
+import type { SlotUsage } from './slot-usage.ts';
+import type { BlockedVersions } from './blocked-versions.ts';
 
 /** The part of a `Fleet` that rules read. */
 export interface FleetState {

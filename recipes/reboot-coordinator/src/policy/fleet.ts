@@ -1,5 +1,5 @@
 import { Schedule } from './calendar/schedule.ts';
-import { ifValid, PolicyError } from './fault.ts';
+import { ifValid, PolicyError } from './policy-error.ts';
 import { FleetGroup } from './fleet-group.ts';
 import { type FleetHost, silentFrom, availabilityOf } from './fleet-host.ts';
 import type { QueueEntry } from './host-queue.ts';
@@ -7,7 +7,7 @@ import type { FleetKey, FleetKeys } from './records/keys.ts';
 import { holdsSlot, type Request, requestOf } from './records/phases.ts';
 import type { Order, PaceRecord, DeliveryFailure, UnmetCondition } from './records/records.ts';
 import { type FleetPolicy, policyDefaults } from './records/settings.ts';
-import { breakerIn } from './records/stops.ts';
+import { breakerIn } from './records/blocks-and-halts.ts';
 import { decodeHealth, decodePhase } from './records/stored-host.ts';
 import { readFleet, readGroup } from './records/stored-policies.ts';
 import {
@@ -22,8 +22,8 @@ import {
   readVersionPause,
 } from './records/stored-records.ts';
 import { ownWaitReasons } from './rules/rules.ts';
-import { SlotUsage } from './usage.ts';
-import { BlockedVersions } from './version-stops.ts';
+import { SlotUsage } from './slot-usage.ts';
+import { BlockedVersions } from './blocked-versions.ts';
 
 /**
  * The state of a fleet, built from its records. Counts and queues are updated with each change of a record, so a

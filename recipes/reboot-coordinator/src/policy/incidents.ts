@@ -5,10 +5,10 @@
 import type { Fleet } from './fleet.ts';
 import { type FleetHost, nameOf } from './fleet-host.ts';
 import type { GroupDiagnosis, FleetProblem, GroupProblem } from './problems.ts';
-import { doubtKinds, type HostProblem } from './problems-of-host.ts';
+import { doubtKinds, type HostProblem } from './host-problems.ts';
 import { requestOf } from './records/phases.ts';
 import type { FailureRecord } from './records/records.ts';
-import { blocksSkippedBy, blocksWaitedForBy } from './version-holds.ts';
+import { blocksSkippedBy, blocksWaitedForBy } from './blocks-in-effect.ts';
 
 /** A problem, and the group and host that it is about. */
 export type Symptom = (

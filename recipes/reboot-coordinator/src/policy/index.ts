@@ -4,7 +4,7 @@
 
 export type { Opening } from './calendar/schedule.ts';
 export * from './deprecated-exports.ts';
-export { PolicyError } from './fault.ts';
+export { PolicyError } from './policy-error.ts';
 export type { Labels } from './records/labels.ts';
 export type {
   Failure,
@@ -21,6 +21,6 @@ export type {
   Verdict,
 } from './records/records.ts';
 export type { Calendar, FleetPolicy, GroupPolicy, Limit } from './records/settings.ts';
-export type { Block, BlockKind } from './rules/block.ts';
-export type { Standstill } from './standstill.ts';
+export type { Block, BlockKind } from './rules/wait-reason.ts';
+export type { Standstill } from './stalled-rollout.ts';
 export type { FleetStatus, GroupStatus, HostStatus, StoppedVersion } from './status.ts';

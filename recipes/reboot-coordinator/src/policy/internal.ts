@@ -1,11 +1,11 @@
 /** Internal policy exports for the CLI and the console, which may change in any version. */
 export { Schedule } from './calendar/schedule.ts';
-export { zonesOf } from './calendar/shown-time.ts';
-export { storedCalendar } from './calendar/typed-window.ts';
+export { zonesOf } from './calendar/format-time.ts';
+export { storedCalendar } from './calendar/normalize-window.ts';
 export { Fleet } from './fleet.ts';
 export type { Incident, Symptom } from './incidents.ts';
 export type { FleetProblem, GroupProblem } from './problems.ts';
-export { doubtKinds, firstOf, type HostProblem, problemText } from './problems-of-host.ts';
+export { doubtKinds, firstOf, type HostProblem, problemText } from './host-problems.ts';
 export { FleetKeys } from './records/keys.ts';
 export { hasLabels, parseLabels, showLabels } from './records/labels.ts';
 export { parseLimit, showLimit } from './records/limit.ts';
@@ -14,6 +14,6 @@ export {
   type GroupElsewhere,
   type OtherCoordinator,
   readSlotsElsewhere,
-} from './records/slots-elsewhere.ts';
-export { voterFault } from './rules/host-blocks.ts';
+} from './records/imported-slots.ts';
+export { voterFault } from './rules/host-rules.ts';
 export { statusOf } from './status.ts';

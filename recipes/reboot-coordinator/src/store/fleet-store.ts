@@ -8,7 +8,7 @@ import {
   op,
 } from '@lockstep/client';
 import { invalid } from '@lockstep/client/internal';
-import { ifValid, PolicyError } from '../policy/fault.ts';
+import { ifValid, PolicyError } from '../policy/policy-error.ts';
 import type { FleetHost } from '../policy/fleet-host.ts';
 import type { FleetKey, FleetKeys } from '../policy/records/keys.ts';
 import { type RegisteredHost, requestOf, slotOf } from '../policy/records/phases.ts';

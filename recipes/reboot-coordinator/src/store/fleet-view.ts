@@ -1,7 +1,7 @@
 import { type Client, pause } from '@lockstep/client';
 import type { Fleet } from '../policy/fleet.ts';
 import { FleetKeys } from '../policy/records/keys.ts';
-import type { Block } from '../policy/rules/block.ts';
+import type { Block } from '../policy/rules/wait-reason.ts';
 import type { Circumstances } from '../policy/rules/circumstances.ts';
 import { whyNot } from '../policy/rules/decision.ts';
 import { retryErrorText } from './errors.ts';

@@ -8,7 +8,7 @@ import {
   op,
   WatchCompactedError,
 } from '@lockstep/client';
-import { ifValid } from '../policy/fault.ts';
+import { ifValid } from '../policy/policy-error.ts';
 import type { FleetKeys } from '../policy/records/keys.ts';
 import type { HistoryEntry } from '../policy/records/records.ts';
 import { readEntry } from '../policy/records/stored-records.ts';

@@ -5,7 +5,7 @@ import { ClosedError, DeadlineError, InvalidError, op } from '@lockstep/client';
 import { Mirror, MirrorMismatchError, type MirrorOptions } from '@lockstep/redis';
 import { warningsOf } from '../../../../test/support/warnings.ts';
 import { GatedRedis, type RedisKind } from './redis.ts';
-import { record, revisionOf, scene } from './redis-mirror-scene.ts';
+import { record, revisionOf, scene } from './redis-mirror-fixture.ts';
 
 export function mirrorSuite(kind: RedisKind): void {
   const claim = (name: string, run: (t: TestContext) => Promise<void>) =>

@@ -11,7 +11,7 @@ import type { Duplex } from 'node:stream';
 import { getHeapStatistics } from 'node:v8';
 import { limits, TableError } from '@lockstep/client/protocol';
 import type { ApiReadings, ProcessReadings } from '../../metrics/readings.ts';
-import { parseAuthorization } from '../../service/auth/proofs.ts';
+import { parseAuthorization } from '../../service/auth/authorization-header.ts';
 import type { Caller } from '../../service/caller.ts';
 import type { Service } from '../../service/service.ts';
 import { type ConsoleFile, consolePage } from '../console/page.ts';
@@ -27,14 +27,14 @@ import { WebSocketApi } from '../json/ws/websocket-api.ts';
 import { metricsPage } from '../metrics/page.ts';
 import { ReceivedBytes } from '../received-bytes.ts';
 import { UnreadBytes } from '../unread-bytes.ts';
-import { FirstRequestTimers } from './first-requests.ts';
+import { FirstRequestTimers } from './first-request-timers.ts';
 import { acceptAbsoluteTarget, HttpRequest, PipelinedRequests } from './http-request.ts';
 import { bind, checkedAddress, Listeners } from './listeners.ts';
 import { OriginGuard } from './origin.ts';
-import { type HttpHandlers, NonGrpcStreams } from './plain-streams.ts';
+import { type HttpHandlers, NonGrpcStreams } from './non-grpc-streams.ts';
 import { ProtocolSwitch, requestTimeoutError } from './protocol-switch.ts';
 import { refuseSocket } from './refuse-socket.ts';
-import { readyEvent, TlsServer, type TlsServerOptions } from './tls-front.ts';
+import { readyEvent, TlsServer, type TlsServerOptions } from './tls-server.ts';
 
 export interface ApisOptions {
   readonly service: Service;

@@ -2,9 +2,9 @@ import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 import { TableError } from '@lockstep/client/protocol';
 import { preface } from '../../etcd/http2/frames.ts';
-import type { FirstRequestTimers } from './first-requests.ts';
+import type { FirstRequestTimers } from './first-request-timers.ts';
 import { refuseSocket } from './refuse-socket.ts';
-import { readyEvent } from './tls-front.ts';
+import { readyEvent } from './tls-server.ts';
 
 export interface ProtocolSwitchOptions {
   readonly firstRequests: FirstRequestTimers;

@@ -13,7 +13,7 @@ import { kvMethods } from './methods/kv.ts';
 import { leaseMethods } from './methods/lease.ts';
 import { maintenanceMethods } from './methods/maintenance.ts';
 import type { CallContext, Method, Methods } from './methods/method.ts';
-import { deriveMethods } from './methods/plain.ts';
+import { deriveMethods } from './methods/derived-methods.ts';
 import { ConnectionWatches, type NotificationSink } from './watches.ts';
 
 export class JsonApi {

@@ -7,7 +7,7 @@ import {
   type TxnOperation,
   type TxnParams,
 } from '@lockstep/client/protocol';
-import { checkTxn } from '../../service/checks.ts';
+import { checkTxn } from '../../service/request-validation.ts';
 import { txnRequest } from './txn-request.ts';
 
 function refusal(params: TxnParams): string {

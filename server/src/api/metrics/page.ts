@@ -1,9 +1,9 @@
 import type { ProcessReadings } from '../../metrics/readings.ts';
-import { etcdMetrics } from './etcd-rows.ts';
+import { etcdMetrics } from './etcd-metrics.ts';
 import type { Readings, Metric } from './exposition.ts';
 import { contentType, formatMetrics, type MetricFamily } from './exposition.ts';
-import { lockstepMetrics } from './own-rows.ts';
-import { processMetrics } from './process-rows.ts';
+import { lockstepMetrics } from './lockstep-metrics.ts';
+import { processMetrics } from './process-metrics.ts';
 
 /** Names, types and help texts of all metrics. */
 export const metricDescriptions: readonly Omit<MetricFamily, 'samples'>[] = [

@@ -1,5 +1,5 @@
 import type { AuthRole, AuthUser, AuthView } from '../model.ts';
-import { noPermissions, Permissions } from './rights.ts';
+import { noPermissions, Permissions } from './permissions.ts';
 
 /** The name of the user and of the role with all permissions. Both must exist to enable auth. */
 export const root = 'root';

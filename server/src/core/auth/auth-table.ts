@@ -1,7 +1,7 @@
 import { unreachable } from '../base/assert.ts';
 import type { AuthChange, AuthPermission, AuthRole, AuthUser, KeyRange } from '../model.ts';
 import { type AuthRecords, AuthState, initialAuth, root } from './auth-state.ts';
-import { isGrantable } from './rights.ts';
+import { isGrantable } from './permissions.ts';
 
 export type AuthRefusal =
   | 'root_user_missing'

@@ -1,5 +1,5 @@
 import { type Command, type CommandKind, commands } from '../commands/command.ts';
-import { versionOf } from '../messages/log-form.ts';
+import { versionOf } from '../messages/log-codec.ts';
 
 /**
  * The cluster version is a replicated number that defines the meaning of commands and the format of the state. The

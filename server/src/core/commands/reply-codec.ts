@@ -10,7 +10,7 @@ import {
   readEnum,
   writeMessage,
   writeTxnReply,
-} from '../messages/log-form.ts';
+} from '../messages/log-codec.ts';
 import { deleteRangeReplyMessage, putReplyMessage } from '../messages/requests.ts';
 import type { Refusal, Reply } from './reply.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ByteString } from '@lockstep/client/protocol';
 import { Reader, Writer } from '../base/codec.ts';
-import { readMessage, writeMessage } from './log-form.ts';
+import { readMessage, writeMessage } from './log-codec.ts';
 import { bit, bytes, count, Message, since } from './message.ts';
 
 const key = 'k' as ByteString;

@@ -1,7 +1,7 @@
 import type { ByteString } from '@lockstep/client/protocol';
 import { Reader, Writer } from '../base/codec.ts';
 import { decodeLatin1, encodeLatin1 } from '../base/latin1.ts';
-import { readMessage, writeMessage } from '../messages/log-form.ts';
+import { readMessage, writeMessage } from '../messages/log-codec.ts';
 import { bytes, count, flag, Message, type Infer } from '../messages/message.ts';
 import { keyValueMessage } from '../messages/requests.ts';
 import { emptyBytes, isTombstone, type KeyValue } from '../model.ts';

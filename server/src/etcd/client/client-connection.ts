@@ -32,7 +32,7 @@ import { FrameWriter } from './frame-writer.ts';
 import { withPrefix } from './messages.ts';
 import { OpenStreams } from './open-streams.ts';
 import { SharedWindow } from './shared-window.ts';
-import { type CheckedConnection, TimeoutBackoff, LivenessCheck } from './silence.ts';
+import { type CheckedConnection, TimeoutBackoff, LivenessCheck } from './liveness-check.ts';
 
 /** etcd disconnects clients that ping more often than every 5 s. */
 const pingEveryMs = 10_000;

@@ -24,7 +24,7 @@ import { type ClientPorts, dial, type EtcdTls, urlOf } from './dialing.ts';
 import { endpointFaultOf, isLearnersRefusal } from './endpoint-faults.ts';
 import { EtcdStream } from './etcd-stream.ts';
 import { decodeAnswer, encodeRequest } from './messages.ts';
-import { TimeoutBackoff } from './silence.ts';
+import { TimeoutBackoff } from './liveness-check.ts';
 import { callUnary } from './unary-call.ts';
 
 export type EtcdUser =

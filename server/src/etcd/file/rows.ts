@@ -3,7 +3,7 @@ import { count, lease, Message } from '../../core/messages/message.ts';
 import { keyValueMessage } from '../../core/messages/requests.ts';
 import { isTombstone, type KeyValue } from '../../core/model.ts';
 import type { StoreContent } from '../../core/mvcc/view.ts';
-import { lengthOf, writeFields } from '../messages/proto-form.ts';
+import { lengthOf, writeFields } from '../messages/proto-codec.ts';
 import type { ProtoWriter } from '../messages/proto-writer.ts';
 import { revisionBytes, tombstoneMark } from './buckets.ts';
 import type { SortedVersions } from './sorted-versions.ts';

@@ -3,7 +3,7 @@ import { keyValueMessage } from '../../core/messages/requests.ts';
 import type { KeyValue } from '../../core/model.ts';
 import { tombstone } from '../../core/mvcc/key-value.ts';
 import type { StoreContent } from '../../core/mvcc/view.ts';
-import { readFields } from '../messages/proto-form.ts';
+import { readFields } from '../messages/proto-codec.ts';
 import { buckets, metaKeys, revisionBytes } from './buckets.ts';
 import type { Database, Entry } from './database.ts';
 

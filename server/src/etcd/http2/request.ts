@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';
-import { GrowableBuffer } from '../../io/growing-bytes.ts';
+import { GrowableBuffer } from '../../io/growable-buffer.ts';
 import { errorCodes } from './frames.ts';
 import type { RequestHeaders } from './header-list.ts';
 import type { Http2Stream } from './http2-stream.ts';

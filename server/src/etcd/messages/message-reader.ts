@@ -1,4 +1,4 @@
-import { GrowableBuffer } from '../../io/growing-bytes.ts';
+import { GrowableBuffer } from '../../io/growable-buffer.ts';
 import { GrpcError, grpcCodes } from './status.ts';
 
 /** Size of a message's prefix: a flag byte and four bytes of length (gRPC over HTTP2, Length-Prefixed-Message). */

@@ -10,4 +10,4 @@ export {
 export { markerPrefix } from './marker.ts';
 export { type LockHandling, Migration, type MigrationOptions } from './migration.ts';
 export { hasOtherKeys } from './other-keys.ts';
-export { SideError, SilentError } from './side.ts';
+export { SideError, SilentError } from './cluster-client.ts';

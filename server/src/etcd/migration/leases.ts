@@ -1,7 +1,7 @@
 import { Lease, type LeaseTimeToLiveResponse } from '../gen/rpc_pb.ts';
 import { GrpcError, grpcCodes } from '../messages/status.ts';
 import type { Operation } from './marker.ts';
-import { pauseOrThrow, type ClusterClient } from './side.ts';
+import { pauseOrThrow, type ClusterClient } from './cluster-client.ts';
 
 /** Operations per transaction; must be below the limit of 128. */
 const detachBatchSize = 120;

@@ -6,7 +6,7 @@ import type { RequestOpSchema } from '../gen/rpc_pb.ts';
 import { Compare_CompareResult, Compare_CompareTarget, KV } from '../gen/rpc_pb.ts';
 import { arrayOf } from '../messages/scalars.ts';
 import { MigrationError } from './events.ts';
-import type { ClusterClient } from './side.ts';
+import type { ClusterClient } from './cluster-client.ts';
 
 export type Operation = MessageInitShape<typeof RequestOpSchema>;
 

@@ -12,9 +12,9 @@ import {
 } from './events.ts';
 import { Leases } from './leases.ts';
 import { isMarker, Marker } from './marker.ts';
-import { OvertakenError, RangeCursor, type Pair } from './pages.ts';
+import { OvertakenError, RangeCursor, type Pair } from './range-cursor.ts';
 import { firstLead, leadMin, leadMax, raiseByWriting } from './revision-lead.ts';
-import { rangeOfPrefix, ClusterClient, SideError } from './side.ts';
+import { rangeOfPrefix, ClusterClient, SideError } from './cluster-client.ts';
 import { TargetGuard } from './target-guard.ts';
 import { TargetWriter } from './target-writer.ts';
 import { bytesOfItem, type Change, WatchFeed } from './watch-feed.ts';

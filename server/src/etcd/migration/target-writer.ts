@@ -5,8 +5,8 @@ import { GrpcError, grpcCodes } from '../messages/status.ts';
 import { MigrationError, textOf } from './events.ts';
 import type { Leases } from './leases.ts';
 import type { Marker, Operation } from './marker.ts';
-import type { Pair } from './pages.ts';
-import type { ClusterClient } from './side.ts';
+import type { Pair } from './range-cursor.ts';
+import type { ClusterClient } from './cluster-client.ts';
 
 /** A transaction may have 128 operations, including the update of the marker. */
 const operationsMax = 120;

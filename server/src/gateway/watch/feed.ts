@@ -5,7 +5,7 @@ import { GrpcError } from '../../etcd/messages/status.ts';
 import type { Clock } from '../../ports.ts';
 import type { UpstreamUser } from '../../service/caller.ts';
 import type { UpstreamCalls } from '../calls.ts';
-import type { RestoreDetector } from '../cluster-history.ts';
+import type { RestoreDetector } from '../restore-detector.ts';
 import { isRefusal } from '../errors.ts';
 import type { DeliveryQueue } from './delivery-queue.ts';
 import type { GatewayWatch, WatchFeed, WatchOwner } from './gateway-watch.ts';

@@ -2,10 +2,10 @@ import { eventMessage } from '../../core/messages/requests.ts';
 import type { KeyRange, WatchRequest } from '../../core/model.ts';
 import type { EtcdStream } from '../../etcd/client/etcd-stream.ts';
 import type { Watch, WatchResponse } from '../../etcd/gen/rpc_pb.ts';
-import { messageOf } from '../../etcd/messages/proto-form.ts';
+import { messageOf } from '../../etcd/messages/proto-codec.ts';
 import { arrayOf } from '../../etcd/messages/scalars.ts';
 import type { Cancel, Clock } from '../../ports.ts';
-import { ProgressVerifier } from './progress-proof.ts';
+import { ProgressVerifier } from './progress-verifier.ts';
 import type { FeedRevision } from './revision-log.ts';
 import { RevisionMerger } from './revision-merger.ts';
 

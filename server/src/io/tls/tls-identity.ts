@@ -9,7 +9,7 @@ import {
   type Purpose,
   validityProblem,
   type Validity,
-} from './certificate-flaws.ts';
+} from './certificate-problems.ts';
 import { type AllowedNames, nameRefusal } from './certificate-names.ts';
 import { certificatesIn, checkKeyPair, readFileOf, readTextOf } from './pem-files.ts';
 import {

@@ -7,7 +7,7 @@ import type { MemberOptions } from '../options.ts';
 import { RevisionWaits } from '../revision-waits.ts';
 import { type CompactionEvents, Compactions } from './compactions.ts';
 import { HashChecks, type HashResult } from './hash-checks.ts';
-import { DeferredWrites } from './held-writes.ts';
+import { DeferredWrites } from './deferred-writes.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
 
 /** Sweeping this many revisions takes well under a millisecond. */

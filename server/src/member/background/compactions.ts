@@ -8,7 +8,7 @@ import type { Outcome } from '../proposals.ts';
 import { AutoCompaction } from './auto-compaction.ts';
 import type { DiskSpace } from './disk-space.ts';
 import { EarlyDiscards, type Shortage } from './early-discards.ts';
-import { smallestMajority } from './majority.ts';
+import { smallestMajority } from './majority-limits.ts';
 import type { Quota } from './quota.ts';
 
 type CompactionOptions = Pick<

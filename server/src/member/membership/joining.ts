@@ -2,7 +2,7 @@ import { ReplaceMemberError } from '../../storage/errors.ts';
 import type { Presence } from '../peers/frame.ts';
 import type { Refusal } from '../peers/incoming-link.ts';
 import { joinAdvice, type Links } from '../peers/links.ts';
-import { describeMember } from './strangers.ts';
+import { describeMember } from './foreign-peers.ts';
 
 const inquiryPauseTicks = 5;
 

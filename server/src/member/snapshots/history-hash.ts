@@ -1,7 +1,7 @@
 import { TableError } from '@lockstep/client/protocol';
 import { Writer } from '../../core/base/codec.ts';
 import { crc32c } from '../../core/base/crc32c.ts';
-import { writeMessage } from '../../core/messages/log-form.ts';
+import { writeMessage } from '../../core/messages/log-codec.ts';
 import { keyValueMessage } from '../../core/messages/requests.ts';
 import type { KeyValue } from '../../core/model.ts';
 import type { StoreView } from '../../core/mvcc/view.ts';

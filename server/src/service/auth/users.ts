@@ -1,7 +1,7 @@
 /** Validates and completes admin requests for a store that manages its own users. */
 import { limits, TableError } from '@lockstep/client/protocol';
 import type { NewPassword, RequestOf } from '../../store.ts';
-import { checkRange } from '../checks.ts';
+import { checkRange } from '../request-validation.ts';
 import type { UserSecrets } from './authenticator.ts';
 import { checkedHash } from './password-hash.ts';
 

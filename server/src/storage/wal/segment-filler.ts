@@ -1,5 +1,5 @@
 import type { Disk, DiskFile } from '../../ports.ts';
-import { measureDisk } from '../disk-room.ts';
+import { measureDisk } from '../disk-capacity.ts';
 import { asError } from '../errors.ts';
 import { segmentName } from './segment.ts';
 

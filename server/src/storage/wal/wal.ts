@@ -2,7 +2,7 @@ import { assert } from '../../core/base/assert.ts';
 import type { Entry, HardState } from '../../core/raft/types.ts';
 import { exponentialBuckets, Histogram, type HistogramReading } from '../../metrics/histogram.ts';
 import type { Disk, DiskFile, Done } from '../../ports.ts';
-import { type DiskCapacity, measureDisk } from '../disk-room.ts';
+import { type DiskCapacity, measureDisk } from '../disk-capacity.ts';
 import { frameBytes } from '../frame.ts';
 import type { StorageIdentity } from '../identity.ts';
 import { Batch, type LogPoint } from './batch.ts';

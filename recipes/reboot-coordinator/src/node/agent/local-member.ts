@@ -1,7 +1,7 @@
 import { lookup } from 'node:dns/promises';
 import { hostname, networkInterfaces } from 'node:os';
 import { type Client, DeniedError, Members } from '@lockstep/client';
-import { voterFault } from '../../policy/rules/host-blocks.ts';
+import { voterFault } from '../../policy/rules/host-rules.ts';
 
 /** A member of the store, with its addresses as `host:port` or URLs. */
 interface Voter {

@@ -12,8 +12,8 @@ import {
   type LinuxHostOptions,
   systemReboot,
 } from '../host/linux-host.ts';
-import { disabledService } from '../host/own-service.ts';
-import { findRivals } from '../host/rivals.ts';
+import { disabledService } from '../host/agent-unit.ts';
+import { findRivals } from '../host/conflicting-updaters.ts';
 import { runProgram } from '../host/shell-command.ts';
 import { askAll, autoSources, type Source } from '../host/sources.ts';
 import { whyNoTrials } from '../trial-boot/grub-settings.ts';

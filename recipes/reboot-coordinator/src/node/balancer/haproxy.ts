@@ -3,7 +3,7 @@ import { formatAddress } from '@lockstep/client/internal';
 import type { Backend, Backends, CheckResult, OnWait, Rotation } from '../../agent/host.ts';
 import { maskPassword } from '../../policy/records/settings.ts';
 import type { CheckContext } from '../host/checks.ts';
-import { namesText } from '../host/sentence.ts';
+import { namesText } from '../host/format-text.ts';
 import { type Balancer, type PollClock, pollUntil, type OpenRequest } from './balancer.ts';
 import { type Connection, isLoopback } from './connections.ts';
 import {
@@ -14,8 +14,8 @@ import {
   rowText,
   capacityOf,
   stateOfRow,
-} from './own-rows.ts';
-import { portOfPage, type PageResult, type ServerRow } from './statistics-page.ts';
+} from './stats-rows.ts';
+import { portOfPage, type PageResult, type ServerRow } from './stats-page.ts';
 
 /**
  * How the host takes itself out of rotation. With a drain command or the health port, the mechanism

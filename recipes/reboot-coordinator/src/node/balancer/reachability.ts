@@ -4,7 +4,7 @@
  */
 import { formatAddress } from '@lockstep/client/internal';
 import type { CheckResult } from '../../agent/host.ts';
-import type { PersistentFlags } from './guesses.ts';
+import type { PersistentFlags } from './inferred-haproxy.ts';
 
 export interface ReachabilityOptions {
   /** The port of the service. */

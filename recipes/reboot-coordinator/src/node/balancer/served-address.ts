@@ -1,4 +1,4 @@
-import { PolicyError } from '../../policy/fault.ts';
+import { PolicyError } from '../../policy/policy-error.ts';
 import { parseCheck } from '../host/checks.ts';
 
 /**

@@ -21,12 +21,12 @@ import {
   isListening,
 } from './connections.ts';
 import { awaitRequests, type RequestWatch, whyInUse } from './drain.ts';
-import { InferredHaproxy, type PersistentFlags } from './guesses.ts';
+import { InferredHaproxy, type PersistentFlags } from './inferred-haproxy.ts';
 import { type DrainMethod, Haproxy, type HaproxyOptions } from './haproxy.ts';
 import { HealthPort, type HealthPortOptions } from './health-port.ts';
-import { type Network, otherBalancers, resolveName, whyOnlyBalancer } from './only-balancer.ts';
+import { type Network, otherBalancers, resolveName, whyOnlyBalancer } from './local-balancer.ts';
 import { Reachability, type ReachabilityOptions } from './reachability.ts';
-import { hostOfPage, readPage } from './statistics-page.ts';
+import { hostOfPage, readPage } from './stats-page.ts';
 
 export interface ServiceOptions {
   /** Where the service listens, if configured. */

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { PolicyError } from '../../policy/fault.ts';
+import { PolicyError } from '../../policy/policy-error.ts';
 import { parseCheck, runChecks } from './checks.ts';
 
 /** Starts a server that has the alerts of a Prometheus server below `/prometheus`. A number is a status. */

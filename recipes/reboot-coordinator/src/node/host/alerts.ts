@@ -1,5 +1,5 @@
 import type { CheckResult } from '../../agent/host.ts';
-import { PolicyError } from '../../policy/fault.ts';
+import { PolicyError } from '../../policy/policy-error.ts';
 import { httpRequest, isSuccess, textOf } from '../http-request.ts';
 import {
   answerIn,
@@ -11,7 +11,7 @@ import {
   readStart,
   type ServerStart,
 } from './prometheus.ts';
-import { namesText } from './sentence.ts';
+import { namesText } from './format-text.ts';
 
 type NameMatcher = Pick<RegExp, 'test'>;
 

@@ -7,7 +7,7 @@ import { serveOnBlockedPort } from '../../../../../test/support/blocked-port.ts'
 import { setProxyVariables, startProxy } from '../../../../../test/support/proxy.ts';
 import { FakeRoot } from '../../../test/support/fake-root.ts';
 import type { CheckResult } from '../../agent/host.ts';
-import { PolicyError } from '../../policy/fault.ts';
+import { PolicyError } from '../../policy/policy-error.ts';
 import { checkForms, type KeyCheck, parseCheck, runChecks } from './checks.ts';
 
 const green = { isGreen: true };

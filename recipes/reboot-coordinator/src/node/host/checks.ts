@@ -3,10 +3,10 @@ import type { Client } from '@lockstep/client';
 import { type Address, parseAddress } from '@lockstep/client/internal';
 import type { CheckResult } from '../../agent/host.ts';
 import { durationText } from '../../policy/duration-text.ts';
-import { PolicyError } from '../../policy/fault.ts';
+import { PolicyError } from '../../policy/policy-error.ts';
 import { httpRequest, isSuccess, reasonOf } from '../http-request.ts';
 import { type AlertFilter, alertsCheck, parseAlertFilter } from './alerts.ts';
-import { oneLine } from './sentence.ts';
+import { oneLine } from './format-text.ts';
 import { failureOf, ranToCompletion, runProgram, runShell, withoutCredentials } from './shell-command.ts';
 
 /** A health check of a host. `text` is the check as configured. */

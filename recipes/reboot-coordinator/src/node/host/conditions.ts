@@ -1,6 +1,6 @@
 import type { Client } from '@lockstep/client';
 import type { ConditionCheck } from '../../coordinator/conditions.ts';
-import { PolicyError } from '../../policy/fault.ts';
+import { PolicyError } from '../../policy/policy-error.ts';
 import { type Check, parseCheck, parseStoredCheck, runChecks } from './checks.ts';
 import type { LinuxHostOptions } from './linux-host.ts';
 

@@ -1,7 +1,7 @@
 /** Reads the files of a host whose root directory may be mounted elsewhere. A file that cannot be read counts as missing. */
 import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
-import { resolveInRoot } from './below-root.ts';
+import { resolveInRoot } from './resolve-in-root.ts';
 import { readSmallFile } from './small-file.ts';
 
 export function hasPath(root: string, path: string): Promise<boolean> {

@@ -3,7 +3,7 @@
  * them.
  */
 import { hasPath } from './host-files.ts';
-import { oneLine } from './sentence.ts';
+import { oneLine } from './format-text.ts';
 import { querySystemd, type SystemContext, showUnits } from './systemd.ts';
 
 interface Inhibitor {

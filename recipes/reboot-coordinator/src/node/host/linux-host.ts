@@ -22,7 +22,7 @@ import {
   unknownVersion,
 } from '../../agent/host.ts';
 import { durationText } from '../../policy/duration-text.ts';
-import { PolicyError } from '../../policy/fault.ts';
+import { PolicyError } from '../../policy/policy-error.ts';
 import { isObject } from '../../policy/records/fields.ts';
 import { agentCheckPort } from '../balancer/agent-check.ts';
 import { balancerDelayMsDefault } from '../balancer/health-port.ts';
@@ -45,11 +45,11 @@ import { whyInhibited } from './inhibitors.ts';
 import { runningKernel } from './kernels.ts';
 import { readBootId, readHardwareIds, readUptimeMs } from './machine-id.ts';
 import { hasNeedrestart } from './needrestart.ts';
-import { disabledService } from './own-service.ts';
+import { disabledService } from './agent-unit.ts';
 import { packageFiles, packageObstacle } from './packages.ts';
 import { RebootNeed } from './reboot-need.ts';
-import { findRivals } from './rivals.ts';
-import { namesText, oneLine } from './sentence.ts';
+import { findRivals } from './conflicting-updaters.ts';
+import { namesText, oneLine } from './format-text.ts';
 import { checkServices, runningServices } from './services.ts';
 import {
   type CommandResult,

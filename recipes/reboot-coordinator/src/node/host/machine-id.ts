@@ -1,8 +1,8 @@
 import { createHash, createHmac } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { OtherCoordinator } from '../../policy/records/slots-elsewhere.ts';
-import { resolveInRoot } from './below-root.ts';
+import type { OtherCoordinator } from '../../policy/records/imported-slots.ts';
+import { resolveInRoot } from './resolve-in-root.ts';
 import { readSmallFile } from './small-file.ts';
 
 /** Thrown when this host is misconfigured. The message explains how to fix it. */

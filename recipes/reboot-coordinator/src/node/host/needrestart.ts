@@ -2,7 +2,7 @@
 import type { Need } from '../../agent/host.ts';
 import { hasPath, namesIn } from './host-files.ts';
 import { isSinceBoot, packageObstacle, packagesChangedAt } from './packages.ts';
-import { namesText } from './sentence.ts';
+import { namesText } from './format-text.ts';
 import { failureOf, isOnPath, runProgram } from './shell-command.ts';
 import type { Source, SourceContext } from './source.ts';
 

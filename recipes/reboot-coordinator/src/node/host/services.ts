@@ -3,7 +3,7 @@
  * after it.
  */
 import type { CheckResult, Services } from '../../agent/host.ts';
-import { namesText } from './sentence.ts';
+import { namesText } from './format-text.ts';
 import { type SystemContext, showUnits, type Unit } from './systemd.ts';
 
 const properties = [

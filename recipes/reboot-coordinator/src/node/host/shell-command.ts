@@ -3,7 +3,7 @@ import { delimiter, join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { type Exit, exitText, killedMsMax, ProcessGroup } from '@lockstep/client/internal/node';
 import { durationText } from '../../policy/duration-text.ts';
-import { oneLine } from './sentence.ts';
+import { oneLine } from './format-text.ts';
 
 export interface CommandOptions {
   readonly env?: NodeJS.ProcessEnv | undefined;

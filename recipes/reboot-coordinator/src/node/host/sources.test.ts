@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { FakeRoot } from '../../../test/support/fake-root.ts';
 import type { Need } from '../../agent/host.ts';
-import { PolicyError } from '../../policy/fault.ts';
+import { PolicyError } from '../../policy/policy-error.ts';
 import { askAll, autoSources, parseSource, type Source, sourceForms } from './sources.ts';
 
 const no = { needed: 'no' };

@@ -1,6 +1,6 @@
 /** Queries the host's systemd. */
 import { hasPath } from './host-files.ts';
-import { namesText } from './sentence.ts';
+import { namesText } from './format-text.ts';
 import { failureOf, isOnPath, runProgram } from './shell-command.ts';
 
 export interface SystemContext {

@@ -1,6 +1,6 @@
 import { watch } from 'node:fs';
 import { basename, dirname } from 'node:path';
-import { resolveInRoot } from './below-root.ts';
+import { resolveInRoot } from './resolve-in-root.ts';
 
 /**
  * Calls `onChange` when one of these files of a host is created, changed or deleted, until the signal aborts. A path that

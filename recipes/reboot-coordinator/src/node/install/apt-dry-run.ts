@@ -1,6 +1,6 @@
 /** Reads what a dry run of `unattended-upgrade` would install. */
-import { updateDaysText } from '../host/rivals.ts';
-import { namesText } from '../host/sentence.ts';
+import { updateDaysText } from '../host/conflicting-updaters.ts';
+import { namesText } from '../host/format-text.ts';
 import { type CommandResult, failureOf } from '../host/shell-command.ts';
 import { packageName } from './package-system.ts';
 

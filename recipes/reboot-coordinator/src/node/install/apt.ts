@@ -3,7 +3,7 @@
 import { mkdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { PendingUpdates } from '../../agent/host.ts';
-import { namesText } from '../host/sentence.ts';
+import { namesText } from '../host/format-text.ts';
 import { type CommandResult, failureOf, runProgram } from '../host/shell-command.ts';
 import { readSmallFile, writeSmallFile } from '../host/small-file.ts';
 import { type DryRun, dryRunSettings, promptsIn, readDryRun } from './apt-dry-run.ts';

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { mkdir, open, readFile, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { oneLine } from '../host/sentence.ts';
+import { oneLine } from '../host/format-text.ts';
 import { readSmallFile, writeSmallFile } from '../host/small-file.ts';
 
 export interface JobOptions {

@@ -2,7 +2,7 @@
  * Installs updates with a user-supplied command. `LOCKSTEP_PHASE` tells it whether to `list` or
  * `install` them.
  */
-import { oneLine } from '../host/sentence.ts';
+import { oneLine } from '../host/format-text.ts';
 import { failureOf, runShell } from '../host/shell-command.ts';
 import { endText, listBytesMax, listMsMax, type PackageSystem } from './package-system.ts';
 

@@ -8,7 +8,7 @@ import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { Rollbacks } from '../../agent/host.ts';
 import { policyDefaults } from '../../policy/records/settings.ts';
-import { resolveInRoot } from '../host/below-root.ts';
+import { resolveInRoot } from '../host/resolve-in-root.ts';
 import { runProgram } from '../host/shell-command.ts';
 import { readSmallFile, writeSmallFile } from '../host/small-file.ts';
 import { compareLikeDpkg, compareLikeRpm } from '../host/version-order.ts';

@@ -7,7 +7,7 @@ import type {
   Rollbacks,
 } from '../../agent/host.ts';
 import { durationText } from '../../policy/duration-text.ts';
-import { PolicyError } from '../../policy/fault.ts';
+import { PolicyError } from '../../policy/policy-error.ts';
 import { restartServices } from '../host/needrestart.ts';
 import { isSinceBoot, packageObstacle } from '../host/packages.ts';
 import { apt } from './apt.ts';

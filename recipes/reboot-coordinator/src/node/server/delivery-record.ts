@@ -1,13 +1,13 @@
 /** Records in the store whether the messages to a webhook arrive, because nobody reads the sender's log. */
 import { createHash } from 'node:crypto';
 import type { CallOptions, Client } from '@lockstep/client';
-import { ifValid } from '../../policy/fault.ts';
+import { ifValid } from '../../policy/policy-error.ts';
 import type { FleetKeys } from '../../policy/records/keys.ts';
 import type { DeliveryFailure } from '../../policy/records/records.ts';
 import { readUndelivered } from '../../policy/records/stored-records.ts';
 import { recordText } from '../../store/fleet-feed.ts';
 import { ignoreDenied } from '../../store/webhooks.ts';
-import { oneLine } from '../host/sentence.ts';
+import { oneLine } from '../host/format-text.ts';
 import type { PostFailure } from './webhook-post.ts';
 
 /** A URL may contain a secret, so only its hash is used in keys. */

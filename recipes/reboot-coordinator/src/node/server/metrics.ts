@@ -1,7 +1,7 @@
 import type { Fleet } from '../../policy/fleet.ts';
 import { type Incident, incidentsIn } from '../../policy/incidents.ts';
 import { type GroupDiagnosis, diagnoseGroups, fleetProblems } from '../../policy/problems.ts';
-import { doubtKinds, firstOf, type HostProblem } from '../../policy/problems-of-host.ts';
+import { doubtKinds, firstOf, type HostProblem } from '../../policy/host-problems.ts';
 import { stateOf } from '../../policy/records/phases.ts';
 import { hostStates } from '../../policy/records/records.ts';
 import { policyDefaults } from '../../policy/records/settings.ts';

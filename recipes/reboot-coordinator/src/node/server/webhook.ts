@@ -1,6 +1,6 @@
 import { type Client, type KeyValue, LockstepError, pause } from '@lockstep/client';
 import { backoffMs, LinkedController } from '@lockstep/client/internal';
-import { type ElectedOptions, whileElected } from '../../coordinator/elected.ts';
+import { type ElectedOptions, whileElected } from '../../coordinator/while-elected.ts';
 import { durationText } from '../../policy/duration-text.ts';
 import type { FleetKeys } from '../../policy/records/keys.ts';
 import type { HistoryKind } from '../../policy/records/records.ts';
@@ -10,7 +10,7 @@ import { webhookUrl } from '../../store/webhooks.ts';
 import { DeliveryRecord, hashOf } from './delivery-record.ts';
 import type { NotificationCounts } from './metrics.ts';
 import { type Notification, notificationOf } from './notification.ts';
-import { Deduplicator } from './repetitions.ts';
+import { Deduplicator } from './deduplicator.ts';
 import { type PostFailure, httpPost, type Post } from './webhook-post.ts';
 
 export interface WebhookSettings {

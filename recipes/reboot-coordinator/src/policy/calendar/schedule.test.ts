@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { PolicyError } from '../fault.ts';
+import { PolicyError } from '../policy-error.ts';
 import type { Calendar } from '../records/settings.ts';
 import { composed, type Opening, Schedule } from './schedule.ts';
 

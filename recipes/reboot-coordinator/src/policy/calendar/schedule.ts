@@ -1,5 +1,5 @@
 import type { Calendar } from '../records/settings.ts';
-import { WindowSet, Recurrence, type Span } from './coverage.ts';
+import { WindowSet, Recurrence, type Span } from './window-set.ts';
 import { readWindow } from './window.ts';
 import { dayMs, Zone } from './zone-time.ts';
 

@@ -1,4 +1,4 @@
-import { PolicyError } from '../fault.ts';
+import { PolicyError } from '../policy-error.ts';
 import { type Day, type Days, type Ordinal, weekdayNames } from './days.ts';
 import { dayMs, hourMs, minuteMs, type WallTime, Zone } from './zone-time.ts';
 

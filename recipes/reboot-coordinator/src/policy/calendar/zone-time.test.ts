@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { PolicyError } from '../fault.ts';
+import { PolicyError } from '../policy-error.ts';
 import { Zone } from './zone-time.ts';
 
 /** Returns the first and the last occurrence of a local time, in UTC. */

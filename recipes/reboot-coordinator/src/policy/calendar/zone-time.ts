@@ -1,4 +1,4 @@
-import { PolicyError } from '../fault.ts';
+import { PolicyError } from '../policy-error.ts';
 
 /** A local time, as the milliseconds since 1970 at which UTC has the same date and time. */
 export type WallTime = number;

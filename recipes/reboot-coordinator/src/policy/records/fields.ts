@@ -1,5 +1,5 @@
 /** Field validators, from which the validators for stored records are built. */
-import { PolicyError } from '../fault.ts';
+import { PolicyError } from '../policy-error.ts';
 
 export type Field<Value> = (value: unknown) => value is Value;
 export type Fields = Readonly<Record<string, Field<unknown>>>;

@@ -1,4 +1,4 @@
-import { PolicyError } from '../fault.ts';
+import { PolicyError } from '../policy-error.ts';
 
 /** Host labels, such as `rack: r7`, which operators use to select hosts. */
 export type Labels = Readonly<Record<string, string>>;

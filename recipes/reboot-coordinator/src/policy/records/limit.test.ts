@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { PolicyError } from '../fault.ts';
+import { PolicyError } from '../policy-error.ts';
 import { parseLimit, showLimit, slotsOf } from './limit.ts';
 
 test('parseLimit accepts a number or a percentage of hosts', () => {

@@ -1,4 +1,4 @@
-import { PolicyError } from '../fault.ts';
+import { PolicyError } from '../policy-error.ts';
 import type { Limit } from './settings.ts';
 
 /**

@@ -2,7 +2,7 @@
  * Validates a fleet's records. The compiler requires a validator for every field of each record
  * type.
  */
-import { PolicyError } from '../fault.ts';
+import { PolicyError } from '../policy-error.ts';
 import {
   anyText,
   count,

@@ -3,9 +3,9 @@
 import type { FleetHost } from '../fleet-host.ts';
 import { holdsSlot, type Phase, requestOf, slotOf } from '../records/phases.ts';
 import type { BackendReport, HostRecord, SharedBackend } from '../records/records.ts';
-import { type Block, lastingReason } from './block.ts';
-import type { HostContext } from './cases.ts';
-import { fullGroup, ignoredBy } from './limit-blocks.ts';
+import { type Block, lastingReason } from './wait-reason.ts';
+import type { HostContext } from './rule-context.ts';
+import { fullGroup, ignoredBy } from './limit-rules.ts';
 
 export interface OtherHost {
   readonly record: Pick<HostRecord, 'id' | 'name' | 'group'>;

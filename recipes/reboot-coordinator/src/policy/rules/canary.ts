@@ -3,15 +3,15 @@
  * an update, and otherwise becomes the canary itself.
  */
 
-import { hasLeft } from '../departure.ts';
+import { hasLeft } from '../departed-hosts.ts';
 import { type FleetHost, isConnected, nameOf, availabilityOf } from '../fleet-host.ts';
-import { healthyMsOf, passesOf } from '../passes.ts';
+import { healthyMsOf, passesOf } from '../canary-passes.ts';
 import { holdsSlot, requestOf } from '../records/phases.ts';
 import type { HostRecord, CanaryPass } from '../records/records.ts';
 import { policyDefaults } from '../records/settings.ts';
-import { downSentence } from '../sentences.ts';
-import { type Block, lastingReason } from './block.ts';
-import type { CanaryResult, HostContext } from './cases.ts';
+import { downSentence } from '../host-text.ts';
+import { type Block, lastingReason } from './wait-reason.ts';
+import type { CanaryResult, HostContext } from './rule-context.ts';
 
 interface CanaryContext extends HostContext {
   readonly canary: string;

@@ -5,11 +5,11 @@ import { compareEntries, type QueueEntry } from '../host-queue.ts';
 import { policyDefaults } from '../records/settings.ts';
 import { decodeHost } from '../records/stored-host.ts';
 import { grantSlot } from '../steps/slots.ts';
-import type { IgnoredHosts } from '../usage.ts';
+import type { IgnoredHosts } from '../slot-usage.ts';
 import { backendNamesOf } from './backends.ts';
-import { type Block, isWindowReason, noCoordinator } from './block.ts';
+import { type Block, isWindowReason, noCoordinator } from './wait-reason.ts';
 import type { Circumstances } from './circumstances.ts';
-import { budgetAtRisk, budgetsOf, pendingRerunsText, ignoredBy } from './limit-blocks.ts';
+import { budgetAtRisk, budgetsOf, pendingRerunsText, ignoredBy } from './limit-rules.ts';
 import {
   waitReasonsOf,
   fleetWaitReasons,

@@ -4,9 +4,9 @@ import type { Fleet } from '../fleet.ts';
 import { type FleetHost, isRerunRequested } from '../fleet-host.ts';
 import { holdsSlot } from '../records/phases.ts';
 import type { Verdict } from '../records/records.ts';
-import type { IgnoredHosts } from '../usage.ts';
+import type { IgnoredHosts } from '../slot-usage.ts';
 import type { Circumstances } from './circumstances.ts';
-import { budgetAtRisk, budgetsOf, pendingRerunsText, ignoredBy } from './limit-blocks.ts';
+import { budgetAtRisk, budgetsOf, pendingRerunsText, ignoredBy } from './limit-rules.ts';
 import { waitReasonsOf } from './rules.ts';
 
 export interface RecheckInput {

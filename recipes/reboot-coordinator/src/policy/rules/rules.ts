@@ -5,12 +5,12 @@
 
 import { ignoresWindows } from '../fleet-host.ts';
 import { lastServer } from './backends.ts';
-import { type Block, isWindowReason } from './block.ts';
+import { type Block, isWindowReason } from './wait-reason.ts';
 import { canaryWaitReason } from './canary.ts';
-import type { FleetContext, GroupContext, HostContext, HostOnlyContext, ZoneContext } from './cases.ts';
-import * as group from './group-blocks.ts';
-import * as host from './host-blocks.ts';
-import * as limits from './limit-blocks.ts';
+import type { FleetContext, GroupContext, HostContext, HostOnlyContext, ZoneContext } from './rule-context.ts';
+import * as group from './group-rules.ts';
+import * as host from './host-rules.ts';
+import * as limits from './limit-rules.ts';
 
 /** The second stage is the recheck of a host that has drained. */
 export type Stage = 'grant' | 'verdict';

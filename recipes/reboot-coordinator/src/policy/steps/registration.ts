@@ -1,6 +1,6 @@
 /** The steps by which a host joins the fleet, reports its properties and leaves. */
 
-import { PolicyError } from '../fault.ts';
+import { PolicyError } from '../policy-error.ts';
 import type { Labels } from '../records/labels.ts';
 import { holdsSlot, type RegisteredHost, slotOf } from '../records/phases.ts';
 import type { HostRecord, RefusedMachine } from '../records/records.ts';

@@ -3,7 +3,7 @@
  * throws a PolicyError if the host holds a different slot or is in the wrong phase.
  */
 
-import { PolicyError } from '../fault.ts';
+import { PolicyError } from '../policy-error.ts';
 import { kernelsAmong } from '../records/packages.ts';
 import {
   type Drain,

@@ -5,7 +5,7 @@ import { openFleet, type TestFleet } from '../fleet.ts';
 import { slowly } from '../operator-events.ts';
 import { followStatus } from '../status-reader.ts';
 import type { Chance, StormEvents } from '../storm-scene.ts';
-import { Checker, type Rule } from './judge.ts';
+import { Checker, type Rule } from './checker.ts';
 import { type Service, type Setup, Tier } from './service.ts';
 
 export interface ApplicationReport {

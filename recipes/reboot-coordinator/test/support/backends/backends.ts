@@ -1,7 +1,7 @@
 import { present, type Version } from '../../../../../test/support/versions.ts';
 import { brief, openFleet } from '../fleet.ts';
 import type { Chance } from '../storm-scene.ts';
-import { Checker } from './judge.ts';
+import { Checker } from './checker.ts';
 import { Site } from './site.ts';
 import { type TopologyName, topologies } from './topologies.ts';
 

@@ -2,7 +2,7 @@
 import { pause } from '@lockstep/client';
 import type { Version } from '../../../../../test/support/versions.ts';
 import { type Dependencies, Service } from '../../../src/node/balancer/service.ts';
-import { serversIn } from '../../../src/node/balancer/statistics-page.ts';
+import { serversIn } from '../../../src/node/balancer/stats-page.ts';
 import type { Machine, TestFleet } from '../fleet.ts';
 import { HaproxyModel, type ServerLine } from './haproxy-model.ts';
 import type { Topology } from './topologies.ts';

@@ -1,5 +1,5 @@
 /** The policy that `reboot init` writes, and the options that `reboot join` writes. */
-import { initialPolicy, joinedSettings } from '../../../../../test/support/reboot-set-up.ts';
+import { initialPolicy, joinedSettings } from '../../../../../test/support/reboot-setup.ts';
 import { policyDefaults } from '../../../src/policy/records/settings.ts';
 import type { Setup } from './server.ts';
 

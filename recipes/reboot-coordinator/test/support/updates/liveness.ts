@@ -4,7 +4,7 @@ import { clientOf, present, type Version } from '../../../../../test/support/ver
 import { brief, openFleet } from '../fleet.ts';
 import type { Chance } from '../storm-scene.ts';
 import { group, joined, policy } from './first-steps.ts';
-import { LivenessChecker } from './liveness-judge.ts';
+import { LivenessChecker } from './liveness-checker.ts';
 import { type Defect, Server, type Setup, updateOf } from './server.ts';
 
 const minuteMs = 60_000;

@@ -3,7 +3,7 @@ import { clientOf, present, type Version } from '../../../../../test/support/ver
 import { openFleet } from '../fleet.ts';
 import type { Chance } from '../storm-scene.ts';
 import { group, joined, policy } from './first-steps.ts';
-import { Checker } from './judge.ts';
+import { Checker } from './checker.ts';
 import {
   type Defect,
   kernelDefects,

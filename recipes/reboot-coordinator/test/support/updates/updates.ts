@@ -1,4 +1,4 @@
-import { initialPolicy } from '../../../../../test/support/reboot-set-up.ts';
+import { initialPolicy } from '../../../../../test/support/reboot-setup.ts';
 import { brief, openFleet } from '../fleet.ts';
 import type { Chance } from '../storm-scene.ts';
 import { kernelDefects, packageDefects, type Server } from './server.ts';

@@ -8,7 +8,7 @@ import {
 import { messageOf } from '@lockstep/client/internal/base';
 import { limits } from '@lockstep/client/protocol';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
-import { EncodedResponse, frameOf } from './encoded.ts';
+import { EncodedResponse, frameOf } from './encoded-response.ts';
 
 /** Two levels for each nested transaction, of which the store permits 128. */
 export const recursionLimit = 300;

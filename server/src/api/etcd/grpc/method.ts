@@ -7,7 +7,7 @@ import type {
 } from '@bufbuild/protobuf';
 import type { PlainEtcdName } from '../../../plain-methods.ts';
 import type { Caller } from '../../../service/caller.ts';
-import type { EncodedResponse } from './encoded.ts';
+import type { EncodedResponse } from './encoded-response.ts';
 
 export interface Call {
   /** The caller, identified on first access. @throws TableError `invalid_auth_token`. */

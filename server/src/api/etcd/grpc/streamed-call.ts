@@ -1,8 +1,8 @@
 import { MessageReader, prefixBytes, writePrefix } from '../../../etcd/messages/message-reader.ts';
 import { grpcCodes } from '../../../etcd/messages/status.ts';
-import { GrowableBuffer } from '../../../io/growing-bytes.ts';
+import { GrowableBuffer } from '../../../io/growable-buffer.ts';
 import { decodeRequest, encodeAnswer } from './codec.ts';
-import { joinFrames, sizeOf } from './encoded.ts';
+import { joinFrames, sizeOf } from './encoded-response.ts';
 import { GrpcCall, okTrailers, responseHead } from './grpc-call.ts';
 import type { ResponseSink, Method, RequestHandler } from './method.ts';
 

@@ -2,7 +2,7 @@ import { TableError } from '@lockstep/client/protocol';
 import { grpcCodes } from '../../../etcd/messages/status.ts';
 import { largeBytes } from '../../unread-bytes.ts';
 import { encodeAnswer } from './codec.ts';
-import { EncodedResponse } from './encoded.ts';
+import { EncodedResponse } from './encoded-response.ts';
 import { GrpcCall, okTrailers, responseHead } from './grpc-call.ts';
 import type { Method } from './method.ts';
 

@@ -20,7 +20,7 @@ import {
   WatchResponseSchema,
 } from '../../../etcd/gen/rpc_pb.ts';
 import { arrayOf } from '../../../etcd/messages/scalars.ts';
-import { frameOf } from '../grpc/encoded.ts';
+import { frameOf } from '../grpc/encoded-response.ts';
 import { headerOf } from '../messages/header.ts';
 import { encodeLeasesInChunks, encodeLeaseKeysInChunks } from '../messages/long-lists.ts';
 import { encodeRange } from '../messages/replies.ts';

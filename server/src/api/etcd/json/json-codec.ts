@@ -23,7 +23,7 @@ import { isObject, messageOf } from '@lockstep/client/internal/base';
 import { closingQuote, jsonRefusal } from '@lockstep/client/protocol';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import { recursionLimit } from '../grpc/codec.ts';
-import { EncodedResponse } from '../grpc/encoded.ts';
+import { EncodedResponse } from '../grpc/encoded-response.ts';
 
 /**
  * Parses a request. Ignores unknown fields, as etcd does.

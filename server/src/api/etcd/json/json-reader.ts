@@ -1,5 +1,5 @@
 import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
-import { GrowableBuffer } from '../../../io/growing-bytes.ts';
+import { GrowableBuffer } from '../../../io/growable-buffer.ts';
 import type { ByteBudget } from '../../byte-budget.ts';
 
 const decoder = new TextDecoder('utf-8', { fatal: true });

@@ -5,10 +5,10 @@
 import type { ByteString, Header, LeaseId } from '@lockstep/client/protocol';
 import { keyValueMessage } from '../../../core/messages/requests.ts';
 import { prefixBytes, writePrefix } from '../../../etcd/messages/message-reader.ts';
-import { writeNested } from '../../../etcd/messages/proto-form.ts';
+import { writeNested } from '../../../etcd/messages/proto-codec.ts';
 import { ProtoWriter } from '../../../etcd/messages/proto-writer.ts';
 import type { KeyValue, LeaseTimeToLiveReply, RangeReply } from '../../../store.ts';
-import type { IncrementalEncoder } from '../grpc/encoded.ts';
+import type { IncrementalEncoder } from '../grpc/encoded-response.ts';
 import { writeHeader } from './header.ts';
 
 /** Encoding this many bytes takes about a millisecond. */

@@ -7,11 +7,11 @@ import {
   operationTypes,
   type ReplyTo,
 } from '../../../core/messages/requests.ts';
-import { writeFields, writeNested } from '../../../etcd/messages/proto-form.ts';
+import { writeFields, writeNested } from '../../../etcd/messages/proto-codec.ts';
 import { ProtoWriter } from '../../../etcd/messages/proto-writer.ts';
 import type { KeyValue, RangeReply, TxnReply } from '../../../store.ts';
 import { largeBytes } from '../../unread-bytes.ts';
-import { EncodedResponse } from '../grpc/encoded.ts';
+import { EncodedResponse } from '../grpc/encoded-response.ts';
 import { writeHeader } from './header.ts';
 import { encodeRangeInChunks } from './long-lists.ts';
 

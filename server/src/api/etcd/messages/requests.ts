@@ -15,9 +15,9 @@ import type {
   RequestOp,
   TxnRequest as TxnMessage,
 } from '../../../etcd/gen/rpc_pb.ts';
-import { messageOf } from '../../../etcd/messages/proto-form.ts';
+import { messageOf } from '../../../etcd/messages/proto-codec.ts';
 import { bytesOf, countOf } from '../../../etcd/messages/scalars.ts';
-import { missingRequest } from '../../../service/checks.ts';
+import { missingRequest } from '../../../service/request-validation.ts';
 import type {
   Compare,
   DeleteRangeRequest,

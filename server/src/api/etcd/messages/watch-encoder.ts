@@ -1,9 +1,9 @@
 /** Encodes responses of the Watch service. Field numbers are those of rpc.proto and kv.proto. */
 import { eventMessage, keyValueMessage } from '../../../core/messages/requests.ts';
-import { writeFields } from '../../../etcd/messages/proto-form.ts';
+import { writeFields } from '../../../etcd/messages/proto-codec.ts';
 import { ProtoWriter } from '../../../etcd/messages/proto-writer.ts';
 import type { WatchBatch } from '../../../store.ts';
-import { EncodedResponse } from '../grpc/encoded.ts';
+import { EncodedResponse } from '../grpc/encoded-response.ts';
 
 export interface WatchAnswer {
   readonly watchId: number;

@@ -15,7 +15,7 @@ import { kvHandlers } from './kv.ts';
 import { leaseHandlers } from './lease.ts';
 import { lockHandlers } from './lock.ts';
 import { maintenanceHandlers } from './maintenance.ts';
-import { deriveHandlers } from './plain.ts';
+import { deriveHandlers } from './derived-handlers.ts';
 import { reflectionHandlers } from './reflection.ts';
 import { watchHandlers } from './watch.ts';
 

@@ -7,7 +7,7 @@ import type {
 import { arrayOf, countOf } from '../../../etcd/messages/scalars.ts';
 import { type Caller, withoutExpiry } from '../../../service/caller.ts';
 import type { Service } from '../../../service/service.ts';
-import { EncodedResponse } from '../grpc/encoded.ts';
+import { EncodedResponse } from '../grpc/encoded-response.ts';
 import type { ResponseSink, Handlers, RequestHandler } from '../grpc/method.ts';
 import { headerOf } from '../messages/header.ts';
 import { encodeLeasesInChunks, encodeLeaseKeysInChunks } from '../messages/long-lists.ts';

@@ -6,11 +6,11 @@ import {
   rangeMessage,
   watchMessage,
 } from '../../../core/messages/requests.ts';
-import type { Place } from '../../../core/standing.ts';
+import type { Place } from '../../../core/queue-position.ts';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import type { Caller } from '../../../service/caller.ts';
 import type { Service } from '../../../service/service.ts';
-import { WaitingEntries, type WakeCallback } from '../../../service/turns.ts';
+import { WaitingEntries, type WakeCallback } from '../../../service/lock-turns.ts';
 import type {
   Compare,
   KeyRange,

@@ -8,7 +8,7 @@ import {
   type WatchRequest,
   type WatchResponseSchema,
 } from '../../../etcd/gen/rpc_pb.ts';
-import { messageOf } from '../../../etcd/messages/proto-form.ts';
+import { messageOf } from '../../../etcd/messages/proto-codec.ts';
 import { numberOf } from '../../../etcd/messages/scalars.ts';
 import { codeNames } from '../../../etcd/messages/status.ts';
 import type { Service } from '../../../service/service.ts';

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { TableError } from '@lockstep/client/protocol';
-import { GrowableBuffer } from '../../../io/growing-bytes.ts';
+import { GrowableBuffer } from '../../../io/growable-buffer.ts';
 import { droppedBytesMax } from '../../http-headers.ts';
 import type { ReceivedBytes } from '../../received-bytes.ts';
 

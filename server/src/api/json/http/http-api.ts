@@ -10,7 +10,7 @@ import {
   type WatchCreateParams,
 } from '@lockstep/client/protocol';
 import type { Ticket } from '../../../service/auth/authenticator.ts';
-import { parseAuthorization } from '../../../service/auth/proofs.ts';
+import { parseAuthorization } from '../../../service/auth/authorization-header.ts';
 import type { Caller } from '../../../service/caller.ts';
 import type { Service } from '../../../service/service.ts';
 import type { SnapshotStream } from '../../../store.ts';
@@ -29,7 +29,7 @@ import {
 } from './answers.ts';
 import { jsonText, readBody } from './body.ts';
 import { electionPath, readLeader } from './election-route.ts';
-import { HealthEndpoints } from './health-pages.ts';
+import { HealthEndpoints } from './health-endpoints.ts';
 import { HttpCall } from './http-call.ts';
 import { KeyRoutes, keyPath } from './key-routes.ts';
 import { splitTarget, type RequestTarget } from './url.ts';

@@ -1,6 +1,6 @@
 import { limits, TableError, wireFromBytes } from '@lockstep/client/protocol';
 import type { Service } from '../../../service/service.ts';
-import { buildWhenWritable } from '../answer.ts';
+import { buildWhenWritable } from '../result-builder.ts';
 import { answerBytes, requestAfter, requestRange, wireEvent, wirePair } from '../keys.ts';
 import type { MethodGroup } from './method.ts';
 

@@ -1,7 +1,7 @@
 import { limits, type ScanResult } from '@lockstep/client/protocol';
 import type { Service } from '../../../service/service.ts';
 import type { ScanReply, Stamped } from '../../../store.ts';
-import { type ResultBuilder, resultBuilder, buildWhenWritable } from '../answer.ts';
+import { type ResultBuilder, resultBuilder, buildWhenWritable } from '../result-builder.ts';
 import { answerBytes, pairOverheadBytes, requestAfter, requestRange, wirePairs } from '../keys.ts';
 import {
   checkedOnce,

@@ -25,7 +25,7 @@ import { unavailableError } from '../../../unhealthy.ts';
 import type { JsonApi } from '../json-api.ts';
 import { longResultJson } from '../long-lists.ts';
 import type { CallContext } from '../methods/method.ts';
-import { ConnectionTurns } from '../turns.ts';
+import { ConnectionTurns } from '../lock-turns.ts';
 import type { ConnectionWatches } from '../watches.ts';
 
 export interface ProtocolOutlet {

@@ -1,0 +1,68 @@
+/** Queries the members' status. These calls need no credentials. */
+import { LockstepError, Maintenance, type MemberInfo, type StatusResult } from '@lockstep/client';
+import { type Context, pluralize, withClient } from '../../framework/index.ts';
+
+const probeMsMax = 3_000;
+/** A member that has just started on a slow host is busy, and must not be reported as lost. */
+const slowProbeMsMax = 15_000;
+
+/**
+ * Returns undefined unless a server with a certificate from this CA answers at the client address.
+ */
+export function statusAt(
+  context: Context,
+  address: string,
+  timeoutMs = probeMsMax,
+): Promise<StatusResult | undefined> {
+  const brief = { ...context, endpoints: [address], auth: undefined, timeoutMs };
+  return withClient(brief, (client) => new Maintenance(client).status()).catch((error: unknown) => {
+    if (!(error instanceof LockstepError)) throw error;
+    return undefined;
+  });
+}
+
+/** Returns undefined unless this very member answers at its client address. */
+export async function statusOf(
+  context: Context,
+  { memberId, clientAddress }: MemberInfo,
+  timeoutMs = probeMsMax,
+): Promise<StatusResult | undefined> {
+  const status =
+    clientAddress === '' ? undefined : await statusAt(context, clientAddress, timeoutMs);
+  return status?.header.memberId === memberId ? status : undefined;
+}
+
+export interface FaultTolerance {
+  readonly voters: number;
+  /** How many more voters may fail. */
+  readonly survives: number;
+  readonly sentence: string;
+  readonly warnings: readonly string[];
+}
+
+/** Returns how many failures the cluster can tolerate. An unresponsive voter counts as lost. */
+export async function faultToleranceOf(
+  context: Context,
+  members: readonly MemberInfo[],
+): Promise<FaultTolerance> {
+  const voters = members.filter(({ isLearner }) => !isLearner);
+  const statuses = await Promise.all(voters.map((voter) => statusOf(context, voter, slowProbeMsMax)));
+  const silent = voters.filter((_, at) => statuses[at] === undefined);
+  const quorum = Math.floor(voters.length / 2) + 1;
+  const survives = Math.max(0, voters.length - silent.length - quorum);
+  const has = `The cluster has ${pluralize(voters.length, 'voter')}`;
+  const lacking = voters.length < 3 ? `: add ${pluralize(3 - voters.length, 'more host')}` : '';
+  const fate =
+    survives === 0
+      ? `cannot tolerate the loss of a host${lacking}`
+      : `can tolerate the loss of ${pluralize(survives, 'host')}`;
+  return {
+    voters: voters.length,
+    survives,
+    sentence: `${has} and ${fate}.`,
+    warnings: silent.map(
+      ({ name, clientAddress }) =>
+        `member ${name} is not responding at ${clientAddress}: start it, or open that port`,
+    ),
+  };
+}

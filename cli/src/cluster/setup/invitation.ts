@@ -1,0 +1,69 @@
+/** What a host needs to run a member. Valid for as long as that member is in the member list. */
+import type { IssuedCertificate } from '../../certificates/certificate.ts';
+import { decodeSecret, encodeSecret, readSecretOperand, isSingleLine } from '../../setup/token-encoding.ts';
+import { type Io, UsageError } from '../../framework/index.ts';
+
+export interface Invitation {
+  /** The client address of the invited member. */
+  readonly address: string;
+  /** The ID reserved for the invited member. */
+  readonly memberId: string;
+  /** The client addresses of the members. */
+  readonly endpoints: readonly string[];
+  /** In PEM. */
+  readonly ca: string;
+  /** A user without a role, who may list the members. */
+  readonly login: { readonly name: string; readonly password: string };
+  /** Missing if the member runs already. */
+  readonly certificate?: IssuedCertificate | undefined;
+  /** For adding a name to a running member: a PEM certificate for its existing key. */
+  readonly extendedCertificate?: string | undefined;
+}
+
+const prefix = 'lockstep-invitation-';
+
+export function encodeInvitation(invitation: Invitation): string {
+  return encodeSecret(prefix, invitation);
+}
+
+/** @returns undefined unless the text is a complete invitation. */
+export function decodeInvitation(text: string): Invitation | undefined {
+  return decodeSecret(prefix, text, isInvitation);
+}
+
+function isInvitation({
+  address,
+  memberId,
+  endpoints,
+  ca,
+  login,
+  certificate,
+  extendedCertificate = '',
+}: Invitation): boolean {
+  const texts = [
+    ca,
+    extendedCertificate,
+    ...(certificate === undefined ? [] : [certificate.cert, certificate.key]),
+  ];
+  return (
+    endpoints.length > 0 &&
+    [address, memberId, login.name, login.password, ...endpoints].every(isSingleLine) &&
+    texts.every((text) => typeof text === 'string')
+  );
+}
+
+/** Reads the operand of `join`. @throws UsageError, which never quotes the operand. */
+export async function readInvitation(io: Io, operand: string): Promise<Invitation> {
+  const text = await readSecretOperand(io, operand, 'Invitation: ');
+  // The file may also contain the notes or the JSON that `invite` printed.
+  const word = /lockstep-invitation-[\w-]+/.exec(text)?.[0] ?? '';
+  const invitation = decodeInvitation(text) ?? decodeInvitation(word);
+  if (invitation !== undefined) return invitation;
+  throw new UsageError(`${faultOf(text)}; create one with "lockstep member invite ADDRESS"`);
+}
+
+function faultOf(text: string): string {
+  if (text.trim() === '') return 'no invitation was provided';
+  if (text.includes(prefix)) return 'the invitation is truncated or corrupt';
+  return `this is neither an invitation (which starts with ${prefix}) nor a file containing one`;
+}

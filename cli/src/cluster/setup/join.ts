@@ -1,0 +1,194 @@
+/** Runs the invited member on this host. All possible checks run before any file is written. */
+import { chmod } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { LockstepError, type MemberInfo, Members } from '@lockstep/client';
+import { contextOf } from '../../setup/access.ts';
+import { HostChanges, type PlannedFile, publicMode } from '../../setup/host-changes.ts';
+import { dataDirOf, prepareDataDir } from '../../setup/data-directory.ts';
+import {
+  hasExited,
+  isStarted,
+  logOf,
+  type Machine,
+  memberUnit,
+  requireRoot,
+  requireUnit,
+  startUnit,
+  stopUnit,
+} from '../../setup/machine.ts';
+import { checkPorts, type MemberAddress, parseMemberAddress } from '../../setup/member-address.ts';
+import { untilServed } from '../../setup/member-certificate.ts';
+import { type Answer, type Context, isUnanswered, warn, withClient } from '../../framework/index.ts';
+import { listenFault } from '../../framework/listen-fault.ts';
+import { readInvitation, type Invitation } from './invitation.ts';
+import { checkFormerMember, checkHost, planFiles } from './joined-files.ts';
+import { planCertificate } from './offered-certificate.ts';
+import { checkInbound, checkOutbound, type PeerTls } from './peer-check.ts';
+import { faultToleranceOf, statusAt, statusOf } from './fault-tolerance.ts';
+
+interface JoinContext {
+  readonly context: Context;
+  readonly machine: Machine;
+  readonly invitation: Invitation;
+  readonly address: MemberAddress;
+}
+
+/** A service that has failed before the invitation is restarted within this time. */
+const restartMsMax = 10_000;
+const voteMsMax = 10 * 60_000;
+const inviteAgain = 'get a new invitation with "lockstep member invite ADDRESS"';
+
+export async function join(given: Context, operand: string, machine: Machine): Promise<Answer> {
+  const invitation = await readInvitation(given.io, operand);
+  requireRoot(machine);
+  await requireUnit(machine, memberUnit);
+  const address = parseMemberAddress(invitation.address, 'the address in the invitation');
+  const joining = { context: contextOf(given, invitation), machine, invitation, address };
+  await checkAddress(address);
+  const host = await checkHost(machine.paths, invitation);
+  const members = await membersOf(joining);
+  if (host.hasData) await checkFormerMember(machine.paths, address, members);
+  const running = host.hasData ? await runningMember(joining, members) : undefined;
+  const tls = running === undefined ? tlsOfNewMember(invitation, members, host.hasData) : undefined;
+  const certificate = await planCertificate(machine.paths, invitation, tls !== undefined);
+  const written = tls
+    ? await prepare(joining, members, tls, certificate.files)
+    : await replaceCertificate(joining, certificate.files, running !== undefined);
+  if (running === undefined) await startUnit(machine, memberUnit);
+  const memberId = running?.memberId ?? invitation.memberId;
+  const all = await untilVoting(joining, memberId);
+  const name = all.find((member) => member.memberId === memberId)?.name;
+  const { voters, survives, sentence, warnings } = await faultToleranceOf(joining.context, all);
+  return {
+    json: { name, memberId, address: address.client, voters, survives, files: written },
+    text: [
+      ...written.map((path) => `wrote ${path}`),
+      `Member ${name} is a voter and is serving at ${address.client}${running && written.length === 0 ? '; nothing was changed' : ''}.`,
+      sentence,
+    ],
+    warnings: [...certificate.warnings, ...warnings],
+  };
+}
+
+/** Host names are accepted, because only the members know what they resolve to. */
+async function checkAddress({ host, bound }: MemberAddress): Promise<void> {
+  if ((await listenFault(bound, 0))?.code !== 'EADDRNOTAVAIL') return;
+  throw new Error(
+    `the invitation is for ${host}, which is not one of this host's addresses: use it on that host, or create an invitation for this one`,
+  );
+}
+
+function membersOf({ context, invitation }: JoinContext): Promise<readonly MemberInfo[]> {
+  return withClient(context, (client) => new Members(client).list()).catch((error: unknown) => {
+    if (!(error instanceof LockstepError)) throw error;
+    if (error.code === 'auth_failed') {
+      throw new Error(
+        `the cluster rejected the invitation's credentials: delete user ${invitation.login.name} if it exists, then ${inviteAgain}`,
+      );
+    }
+    if (!isUnanswered(error) && !error.retryable) throw error;
+    throw new Error(
+      `cannot reach the cluster at ${context.endpoints}: check that it is running and that no firewall blocks that port from this host\n  ${error.message}`,
+    );
+  });
+}
+
+/** Returns the member of the cluster that answers on this host. It may have returned since the invitation. */
+async function runningMember(
+  { context, address }: JoinContext,
+  members: readonly MemberInfo[],
+): Promise<MemberInfo | undefined> {
+  const status = await statusAt(context, address.client);
+  // A member with data from before a restore may still have the id of a present member.
+  if (status === undefined || status.leaderId === null) return undefined;
+  return members.find(({ memberId }) => memberId === status.header.memberId);
+}
+
+/** Returns undefined if this host's data may belong to the invited member. @throws Error if the invitation is no longer valid. */
+function tlsOfNewMember(
+  { memberId, certificate, ca }: Invitation,
+  members: readonly MemberInfo[],
+  hasData: boolean,
+): PeerTls | undefined {
+  const place = members.find((member) => member.memberId === memberId);
+  if (place === undefined)
+    throw new Error(`the invitation was revoked or replaced: ${inviteAgain}`);
+  if (place.name === '' && certificate !== undefined) return { ...certificate, ca };
+  if (hasData) return undefined;
+  throw new Error(`this invitation has already been used; if that member is lost, ${inviteAgain}`);
+}
+
+/** A running member loads the certificate without a restart. Returns the paths of the written files. */
+function replaceCertificate(
+  { machine, address }: JoinContext,
+  files: readonly PlannedFile[],
+  isRunning: boolean,
+): Promise<readonly string[]> {
+  return HostChanges.make(machine, async (changes) => {
+    for (const file of files) await changes.write(file);
+    if (isRunning && files.length > 0) await untilServed(machine.paths, address.client);
+    return changes.written;
+  });
+}
+
+/** Writes the files of a new member, and returns their paths. @throws Error if the member could not join. */
+async function prepare(
+  { context, machine, address }: JoinContext,
+  members: readonly MemberInfo[],
+  tls: PeerTls,
+  certificateFiles: readonly PlannedFile[],
+): Promise<readonly string[]> {
+  const { paths } = machine;
+  const files = await planFiles(paths, { address, members, ca: tls.ca, certificateFiles });
+  await Promise.all(
+    members.map(async (member) => {
+      if (member.peerAddress === address.peer || !(await statusOf(context, member))) return;
+      await checkOutbound(member.peerAddress, tls);
+    }),
+  );
+  return HostChanges.make(machine, async (changes) => {
+    // The service may hold the ports: a join was interrupted, or the member has lost its data and keeps restarting.
+    if (await isStarted(machine, memberUnit)) {
+      changes.onFailure(() => machine.run('systemctl', 'start', '--no-block', memberUnit));
+      await stopUnit(machine, memberUnit);
+    }
+    await checkPorts(address, 'stop that program, or invite this host on another port (HOST:PORT)');
+    await checkInbound(address, tls);
+    for (const file of files) await changes.write(file);
+    // A file restored from a saved copy may be readable only by root.
+    await chmod(paths.ca, publicMode);
+    await prepareDataDir(machine, await dataDirOf(paths));
+    return changes.written;
+  });
+}
+
+/**
+ * Returns the members. Doesn't roll back on failure, because the member may become a voter at any
+ * moment.
+ */
+async function untilVoting(joining: JoinContext, memberId: string): Promise<readonly MemberInfo[]> {
+  const { context, machine, address } = joining;
+  const began = Date.now();
+  let isAnnounced = false;
+  for (; ; await sleep(250)) {
+    const status = await statusAt(context, address.client);
+    if (status?.header.memberId === memberId && !status.isLearner) {
+      const members = await membersOf(joining);
+      const own = members.find((member) => member.memberId === memberId);
+      if (own?.isLearner === false && own.name !== '') return members;
+    }
+    const waitedMs = Date.now() - began;
+    if (waitedMs < restartMsMax) continue;
+    const state =
+      status === undefined
+        ? 'it is not responding'
+        : status.errors.join('; ') || 'it has not caught up';
+    if (waitedMs >= voteMsMax || (await hasExited(machine, memberUnit))) {
+      throw new Error(
+        `the member has not become a voter (${state}), but its service will keep trying: fix the cause, then run invite and join again${await logOf(machine, memberUnit)}`,
+      );
+    }
+    if (!isAnnounced) warn(context.io, `waiting for the member to become a voter (${state})`);
+    isAnnounced = true;
+  }
+}

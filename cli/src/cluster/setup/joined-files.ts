@@ -1,0 +1,107 @@
+/** The files of a host that joins a cluster. */
+import { existsSync } from 'node:fs';
+import { hostname } from 'node:os';
+import type { MemberInfo } from '@lockstep/client';
+import { adminAccess, adminFile } from '../../setup/admin-file.ts';
+import { type PlannedFile, publicMode, readIfAny } from '../../setup/host-changes.ts';
+import { dataDirOf, namesIn } from '../../setup/data-directory.ts';
+import { memberUnit } from '../../setup/machine.ts';
+import type { MemberAddress } from '../../setup/member-address.ts';
+import { hasCustomSettings, isAtAddress, nameIn, settingsFile } from '../../setup/member-files.ts';
+import type { Paths } from '../../setup/paths.ts';
+import { isMarked } from '../../setup/settings-file.ts';
+import type { Invitation } from './invitation.ts';
+
+/** Changes nothing. @throws Error if the host has files of another store. */
+export async function checkHost(
+  paths: Paths,
+  invitation: Invitation,
+): Promise<{ readonly hasData: boolean }> {
+  const settings = await readIfAny(paths.member);
+  const dataDir = await dataDirOf(paths);
+  const hasData = (await namesIn(dataDir)).length > 0;
+  if ((await readIfAny(paths.ca)) !== invitation.ca) {
+    const { ca, caKey, memberCert, memberKey, rootPassword, admin, dropIn } = paths;
+    const found = [
+      ...(hasCustomSettings(settings) ? [paths.member] : []),
+      ...[ca, caKey, memberCert, memberKey, rootPassword, admin, dropIn].filter(existsSync),
+      ...(hasData ? [dataDir] : []),
+    ];
+    if (found.length === 0) return { hasData };
+    throw new Error(
+      `this host has files from another cluster, so nothing was changed; to abandon that cluster, stop ${memberUnit} and move these aside: ${found.join(' ')}`,
+    );
+  }
+  return { hasData };
+}
+
+/** Changes nothing. @throws Error if the cluster still counts on the member that this host has at another address. */
+export async function checkFormerMember(
+  paths: Paths,
+  address: MemberAddress,
+  members: readonly MemberInfo[],
+): Promise<void> {
+  const settings = (await readIfAny(paths.member)) ?? '';
+  if (isAtAddress(settings, address)) return;
+  const former = members.find(({ peerAddress: peer }) => isAtAddress(settings, { peer }));
+  if (former === undefined) return;
+  throw new Error(
+    `this host is already member ${former.name} at a different address, ${former.peerAddress}; to move it, stop ${memberUnit}, run "lockstep member remove ${former.memberId}" as an administrator, and invite this host again`,
+  );
+}
+
+interface JoinedMember {
+  readonly address: MemberAddress;
+  readonly members: readonly MemberInfo[];
+  readonly ca: string;
+  readonly certificateFiles: readonly PlannedFile[];
+}
+
+/** Changes nothing. @throws Error if the settings were written by hand. */
+export async function planFiles(
+  paths: Paths,
+  { address, members, ca, certificateFiles }: JoinedMember,
+): Promise<PlannedFile[]> {
+  const earlier = await readIfAny(paths.member);
+  if (hasCustomSettings(earlier) && !isMarked(earlier)) {
+    throw new Error(
+      `${paths.member} contains settings that were not written by join, so nothing was changed; to replace them, move that file aside`,
+    );
+  }
+  const others = members.filter(
+    ({ name, peerAddress }) => name !== '' && peerAddress !== address.peer,
+  );
+  const join = others.map(({ peerAddress }) => peerAddress);
+  const name = nameFor(address, members, earlier);
+  const endpoints = [address.client, ...others.map(({ clientAddress }) => clientAddress)];
+  return [
+    // A rerun uses this file to recognize the others as its own.
+    { path: paths.ca, text: ca, mode: publicMode },
+    ...certificateFiles,
+    settingsFile(paths, { name, address, join }, earlier),
+    // This host takes over from the cluster's first host.
+    ...((await adminAccess(paths)) === undefined ? [] : [await adminFile(paths, endpoints)]),
+  ];
+}
+
+/**
+ * A replacement keeps the name, as does a host that moves, because its old data has that name.
+ * Hosts built from one image may share a host name.
+ */
+function nameFor(
+  { peer, client }: MemberAddress,
+  members: readonly MemberInfo[],
+  settings = '',
+): string {
+  const before = members.find(({ name, peerAddress }) => name !== '' && peerAddress === peer);
+  if (before !== undefined) return before.name;
+  const own = nameIn(settings) ?? hostname().split('.')[0] ?? '';
+  const isFree = own !== '' && members.every(({ name }) => name !== own);
+  return isFree
+    ? own
+    : client
+        .replace(/:2379$/, '')
+        .replace(/[^\w.]+/g, '-')
+        .replace(/^[-_]+|-$/g, '')
+        .slice(-64);
+}

@@ -1,0 +1,89 @@
+/** Selects and groups commands for the help, the "commands" topic and error messages. */
+
+import type { Command } from 'commander';
+import { pathOf, placementOf } from '../framework/index.ts';
+
+/** Commands by heading, in help order. */
+export type Sections = ReadonlyMap<string, readonly Command[]>;
+
+const firstHeading = 'Common commands:';
+const extrasHeading = 'Extras (supported, but no new features are planned):';
+
+/** Returns the few commands that `lockstep --help` lists. */
+export function firstSections(program: Command): Sections {
+  return sectionsBy(program.commands.filter(isFirst), headingOf);
+}
+
+/** Returns all commands in a group such as `reboot`. */
+export function groupSections(commands: readonly Command[]): Sections {
+  return sectionsBy(inOrder(commands), (command) => {
+    if (isFirst(command)) return firstHeading;
+    return isExtra(command) ? extrasHeading : headingOf(command);
+  });
+}
+
+/** Returns every leaf command, such as `put` and `lease grant`. */
+export function allSections(program: Command): Sections {
+  const commands = program.commands.flatMap(leavesOf);
+  return sectionsBy(extrasLast(commands), (command) =>
+    isExtra(command) ? extrasHeading : headingOf(outermost(command)),
+  );
+}
+
+export function commandsTopic(program: Command): string {
+  const sections = [...allSections(program)];
+  const nameOf = (command: Command): string => pathOf(command).join(' ');
+  const names = sections.flatMap(([, commands]) => commands.map(nameOf));
+  const width = Math.max(...names.map((name) => name.length));
+  const rowOf = (command: Command): string => `  ${nameOf(command).padEnd(width)}  ${command.summary()}\n`;
+  return [
+    'All lockstep commands. Each has its own help, for example "lockstep reboot init --help".\n',
+    ...sections.map(([heading, commands]) => `${heading}\n${commands.map(rowOf).join('')}`),
+    'Put "--" before a key or value that starts with "-": lockstep put -- -key -value\n',
+  ].join('\n');
+}
+
+/** Lists the subcommands for an error message, truncating a long list. */
+export function validCommands({ commands }: Command): string {
+  const names = (commands: readonly Command[]): string => commands.map((one) => one.name()).join(', ');
+  const first = commands.filter(isFirst);
+  return first.length === 0
+    ? `valid commands are ${names(commands)}`
+    : `common commands are ${names(first)}\n  "lockstep help commands" lists all of them`;
+}
+
+function isFirst(command: Command): boolean {
+  return placementOf(command) === 'first';
+}
+
+function isExtra(command: Command): boolean {
+  return placementOf(command) === 'extras' || (command.parent !== null && isExtra(command.parent));
+}
+
+function headingOf(command: Command): string {
+  return command.helpGroup() || 'Commands:';
+}
+
+/** Returns `reboot` for `reboot groups set`. */
+function outermost(command: Command): Command {
+  return command.parent?.parent ? outermost(command.parent) : command;
+}
+
+function leavesOf(command: Command): Command[] {
+  return command.commands.length === 0 ? [command] : inOrder(command.commands).flatMap(leavesOf);
+}
+
+function inOrder(commands: readonly Command[]): Command[] {
+  return extrasLast(commands).toSorted((a, b) => Number(isFirst(b)) - Number(isFirst(a)));
+}
+
+function extrasLast(commands: readonly Command[]): Command[] {
+  return commands.toSorted((a, b) => Number(isExtra(a)) - Number(isExtra(b)));
+}
+
+function sectionsBy(commands: readonly Command[], heading: (command: Command) => string): Sections {
+  const sections = new Map<string, Command[]>();
+  for (const command of commands)
+    sections.set(heading(command), [...(sections.get(heading(command)) ?? []), command]);
+  return sections;
+}

@@ -1,0 +1,96 @@
+import type { Argument, Command, Option } from 'commander';
+import { pathOf } from '../../framework/index.ts';
+import { topics } from '../topics.ts';
+
+export type Values =
+  | { readonly kind: 'choices'; readonly choices: readonly string[] }
+  | { readonly kind: 'files' | 'directories' | 'any' };
+
+export interface KnownOption {
+  /** The short and the long form. */
+  readonly flags: readonly string[];
+  readonly description: string;
+  /** Undefined for boolean options. */
+  readonly values: Values | undefined;
+}
+
+export interface Word {
+  readonly name: string;
+  readonly description: string;
+}
+
+export interface KnownCommand {
+  /** For example `['lease', 'grant']`; empty for `lockstep` itself. */
+  readonly path: readonly string[];
+  readonly subcommands: readonly Word[];
+  /** Without global options. */
+  readonly options: readonly KnownOption[];
+  /** The values of the first operand. */
+  readonly operand: Values;
+  /** Whether it runs a command given after "--". */
+  readonly runsCommand: boolean;
+}
+
+export interface CommandTree {
+  /** The first is `lockstep` itself, with the global options. */
+  readonly commands: readonly KnownCommand[];
+}
+
+export function commandTree(program: Command): CommandTree {
+  return { commands: commandsOf(program) };
+}
+
+function commandsOf(command: Command): KnownCommand[] {
+  const subcommands = command.commands.flatMap((one) =>
+    [one.name(), ...one.aliases()].map((name) => ({ name, description: one.summary() })),
+  );
+  const own: KnownCommand = {
+    path: pathOf(command),
+    subcommands,
+    // The hidden options of `serve` are those of etcd, which users type.
+    options: [
+      ...command.options.filter(({ hidden }) => !hidden || command.parent !== null),
+      ...helpOf(command),
+    ].map(toKnownOption),
+    operand: command.name() === 'help' ? choices(topicsOf(command)) : operandOf(command),
+    runsCommand: command.registeredArguments.some((argument) => argument.name() === 'command'),
+  };
+  return [own, ...command.commands.flatMap(commandsOf)];
+}
+
+/** Commander's `options` do not include --help. */
+function helpOf(command: Command): Option[] {
+  const help = command.createOption('-h, --help', 'print this help');
+  return command.options.some((option) => option.long === '--help') ? [] : [help];
+}
+
+function topicsOf(help: Command): string[] {
+  const commands = help.parent?.commands.map((one) => one.name()) ?? [];
+  return [...commands, ...Object.keys(topics)];
+}
+
+function operandOf(command: Command): Values {
+  const [first] = command.registeredArguments;
+  return first?.argChoices === undefined ? { kind: 'any' } : choices(first.argChoices);
+}
+
+function toKnownOption(option: Option): KnownOption {
+  const flags = [option.short, option.long].filter((flag) => flag !== undefined);
+  const takesValue = option.required || option.optional;
+  return {
+    flags,
+    description: option.description,
+    values: takesValue ? valuesOf(option) : undefined,
+  };
+}
+
+function valuesOf({ argChoices, flags }: Option): Values {
+  if (argChoices !== undefined) return choices(argChoices);
+  if (flags.endsWith('<file>')) return { kind: 'files' };
+  if (flags.endsWith('<directory>')) return { kind: 'directories' };
+  return { kind: 'any' };
+}
+
+function choices(of: NonNullable<Argument['argChoices']>): Values {
+  return { kind: 'choices', choices: of };
+}

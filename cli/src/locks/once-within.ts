@@ -1,0 +1,201 @@
+import {
+  type CallOptions,
+  type Client,
+  compare,
+  DeniedError,
+  type KeyValue,
+  op,
+} from '@lockstep/client';
+import { LinkedController, messageOf, processName } from '@lockstep/client/internal';
+import type { CommandRuns } from '@lockstep/election/internal';
+import type { Lock } from '@lockstep/locks';
+import { printable } from '../framework/index.ts';
+import type { AcquireRequest } from './acquire-options.ts';
+import type { CommandExit } from './locked-command.ts';
+
+/** A host has started the command within --once-within. */
+export class AlreadyStarted extends Error {}
+
+export interface StartLimit {
+  /** The option as typed, for messages. */
+  readonly onceWithin: string;
+  /** The same in seconds. */
+  readonly ttl: number;
+}
+
+/** A record ends with the start time by its host's clock. Version 1.0 writes only the identity. */
+const timeInRecord = / at (\d{4}-\d\d-\d\dT[\d:.]+Z)$/;
+
+/** The history must not delay the command for long. */
+const historyMsMax = 5_000;
+/** A result is worth a longer wait, because a run without one raises an alert. Unless the command was stopped, the wait lasts as long as the lock. */
+const resultMsMax = 20_000;
+
+/**
+ * Limits a command to one start per period across all hosts. Each start is recorded in a key whose
+ * lease has the period as its TTL, so the store measures the time. The lease is neither renewed nor
+ * revoked when the command exits.
+ */
+export class FirstStart {
+  readonly #client: Client;
+  readonly #name: string;
+  readonly #key: string;
+  readonly #identity: string;
+  readonly #limit: StartLimit;
+  readonly #warn: (line: string) => void;
+  readonly #beganAt = Date.now();
+  #isFirstCheck = true;
+
+  constructor(
+    client: Client,
+    { name, identity }: Pick<AcquireRequest, 'name' | 'identity'>,
+    limit: StartLimit,
+    warn: (line: string) => void,
+  ) {
+    this.#name = name;
+    this.#warn = warn;
+    this.#client = client;
+    // Early 0.1 (f5000ef) waits for leased keys directly below the name of a lock, such as `jobs/nightly.once` for `jobs`.
+    this.#key = `${name}.once/start`;
+    this.#identity = identity;
+    this.#limit = limit;
+  }
+
+  /**
+   * Aborts `waiting` when another host starts the command, because the command may run for longer than the key exists.
+   * @returns a function that ends the watch.
+   * @throws AlreadyStarted; any error of a read.
+   */
+  async watch(waiting: AbortController, call: CallOptions): Promise<() => void> {
+    const isRetry = !this.#isFirstCheck;
+    this.#isFirstCheck = false;
+    const { kvs, header } = await this.#client.range(this.#key, call);
+    if (!this.#isExpired(kvs[0])) {
+      await this.missed();
+      throw this.#startedBy(kvs[0]);
+    }
+    if (isRetry || this.#isLate) await this.#refuseIfStartedMeanwhile(call);
+    const end = new AbortController();
+    const watch = this.#client.watch({
+      key: this.#key,
+      startRevision: header.revision + 1,
+      noDelete: true,
+      progressNotify: true,
+      signal: end.signal,
+    });
+    const follow = async (): Promise<void> => {
+      for await (const { kv } of watch) waiting.abort(this.#startedBy(kv));
+    };
+    follow().catch((error: unknown) => {
+      // Without the watch, `record` still finds the start of another host.
+      if (!end.signal.aborted && !(error instanceof DeniedError)) waiting.abort(error);
+    });
+    return () => end.abort();
+  }
+
+  get #withinMs(): number {
+    return this.#limit.ttl * 1_000;
+  }
+
+  get #isLate(): boolean {
+    return Date.now() - this.#beganAt >= this.#withinMs / 2;
+  }
+
+  /** The key of another host's start may have expired while this host could not reach the store. */
+  async #refuseIfStartedMeanwhile(call: CallOptions): Promise<void> {
+    const runs = await this.#runs();
+    const since = this.#beganAt - this.#withinMs;
+    const wasStarted = await runs.hasStartedSince(since, call).catch((error: unknown) => {
+      // A role may grant access to the start key only.
+      if (error instanceof DeniedError) return false;
+      throw error;
+    });
+    if (wasStarted) throw this.#startedBy(undefined);
+  }
+
+  /** Records the start of the command under the lock. @throws AlreadyStarted; LockLostError; any error of a write. */
+  async record(lock: Lock): Promise<void> {
+    // Ride out an outage for as long as the lock is held.
+    const patient = (): CallOptions => ({ timeoutMs: Math.max(1, lock.remainingMs()) });
+    const earlier = await this.#client.get(this.#key, patient());
+    if (!this.#isExpired(earlier)) throw this.#startedBy(earlier);
+    if (this.#isLate) await this.#refuseIfStartedMeanwhile(patient());
+    const host = this.#identity || processName();
+    // Gives up before an outage could cost the lock.
+    const ms = Math.ceil(Math.min(historyMsMax, 0.8 * lock.remainingMs()));
+    // The history needs the waiters, which leave when the key is written.
+    await this.#writeHistory('start', ms, (runs, call) => runs.start(lock.token, host, call));
+    const { id: lease } = await this.#client.leases.grant({ ttl: this.#limit.ttl }, patient());
+    let isRecorded = false;
+    try {
+      const reply = await lock
+        .txn()
+        .if(compare.modRevision(this.#key, '<', (earlier?.modRevision ?? 0) + 1))
+        .do(op.put(this.#key, `${this.#identity} at ${new Date().toISOString()}`, { lease }))
+        .else(op.get(this.#key))
+        .commit(patient());
+      isRecorded = reply.succeeded;
+      if (!reply.succeeded) throw this.#startedBy(reply.results[0].kv);
+    } finally {
+      if (!isRecorded) await this.#client.leases.revoke(lease).catch(() => {});
+    }
+  }
+
+  /** Records the result, while the lock is still held. Without a result, the run was interrupted. */
+  ended(lock: Lock, { exitCode, failure, wasStopped }: CommandExit): Promise<void> {
+    const error = failure ?? (exitCode === 0 ? undefined : `exit code ${exitCode}`);
+    const ms = wasStopped ? resultMsMax : Math.max(resultMsMax, lock.remainingMs());
+    return this.#writeHistory('result', ms, (runs, call) =>
+      runs.end(lock.token, { error, wasStopped }, call),
+    );
+  }
+
+  failedToStart(error: string): Promise<void> {
+    const host = this.#identity || processName();
+    return this.#writeHistory('failure', historyMsMax, (runs, call) => runs.refuse(host, error, call));
+  }
+
+  async #runs(): Promise<CommandRuns> {
+    const { CommandRuns } = await import('@lockstep/election/internal');
+    return new CommandRuns(this.#client, this.#name, this.#withinMs);
+  }
+
+  /** Records a missed run, if an earlier period's run is what prevented it. */
+  missed(): Promise<void> {
+    return this.#writeHistory('missed run', historyMsMax, (runs, call) => runs.miss(call));
+  }
+
+  /** Never rejects, because the command matters more than its history. */
+  async #writeHistory(
+    what: string,
+    ms: number,
+    write: (runs: CommandRuns, call: CallOptions) => Promise<void>,
+  ): Promise<void> {
+    const runs = await this.#runs();
+    await new LinkedController()
+      .abortAfter(this.#client.clock, ms)
+      .during((signal) => write(runs, { signal, timeoutMs: ms }))
+      .catch((error: unknown) =>
+        this.#warn(`the ${what} may be missing from the job's history: ${messageOf(error)}`),
+      );
+  }
+
+  /**
+   * An outage, or an election in etcd, makes a lease last longer. The clocks of the hosts may differ by up to the TTL, so a
+   * start is certainly over when it is two TTLs old.
+   */
+  #isExpired(start: KeyValue | undefined): boolean {
+    if (start === undefined) return true;
+    const [, time = ''] = timeInRecord.exec(printable(start.valueBytes)) ?? [];
+    return Date.now() - Date.parse(time) >= 2 * this.#withinMs;
+  }
+
+  #startedBy(kv: KeyValue | undefined): AlreadyStarted {
+    const host =
+      kv === undefined ? 'another host' : printable(kv.valueBytes).replace(timeInRecord, '');
+    const { onceWithin } = this.#limit;
+    return new AlreadyStarted(
+      `skipped the command: ${host} already started it within the last ${onceWithin}`,
+    );
+  }
+}

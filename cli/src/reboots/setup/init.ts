@@ -1,0 +1,393 @@
+/** Sets up a fleet: the store (unless one exists), the group, the webhook and the agents' user. */
+
+import { randomBytes } from 'node:crypto';
+import { Auth, type Client, LockstepError, Members } from '@lockstep/client';
+import { checkedGroup, setSharedAgentRole } from '@lockstep/reboot-coordinator/internal';
+import {
+  agentCheckPort,
+  pageUrl,
+  readWebhooks,
+  sendTrialMessage,
+  webhookUrl,
+} from '@lockstep/reboot-coordinator/internal/node';
+import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
+import { isAuthEnabled } from '../../auth/auth.ts';
+import { type StoreAccess, contextOf } from '../../setup/access.ts';
+import { adminFile } from '../../setup/admin-file.ts';
+import { HostChanges, type PlannedFile, readIfAny, secretMode } from '../../setup/host-changes.ts';
+import { type Machine, memberUnit, requireRoot, requireUnit } from '../../setup/machine.ts';
+import { isLocalMember, type LocalMember, planMember, startMember } from '../../setup/local-member.ts';
+import type { Paths } from '../../setup/paths.ts';
+import { isMarked, markerIn, markerOf, variablesIn } from '../../setup/settings-file.ts';
+import {
+  type Answer,
+  type Context,
+  printableText,
+  UsageError,
+  withClient,
+} from '../../framework/index.ts';
+import { haproxyLines, statsPageWarnings } from '../haproxy-setup.ts';
+import { operatorOf } from '../operator.ts';
+import { orUsageError } from '../usage-errors.ts';
+import { initialPolicy } from './initial-policy.ts';
+import { decodeToken, encodeToken, isSameStore, type Token } from './token.ts';
+
+export interface InitOptions {
+  /** False for `--no-notify`. */
+  readonly notify?: string | boolean;
+  readonly balancer?: readonly string[];
+  readonly group?: string;
+  readonly address?: string;
+  readonly tlsSan?: readonly string[];
+  readonly newToken?: boolean;
+  readonly dryRun?: boolean;
+}
+
+interface InitPlan {
+  readonly options: InitOptions;
+  readonly machine: Machine;
+  readonly group: string;
+  /** Undefined if the fleet is added to a store that exists. */
+  readonly member: LocalMember | undefined;
+  /** The token that an earlier `init` on this host has made for this store. */
+  readonly earlier: Token | undefined;
+  /** Undefined if nothing on this host shows that the store has had a fleet. */
+  readonly past: { readonly hadLogin: boolean } | undefined;
+}
+
+/** What the store has before `init` changes it. */
+interface StoreState {
+  readonly hasUsers: boolean;
+  readonly hasAgentsUser: boolean;
+  readonly groups: readonly string[];
+  /** The group's stats pages. */
+  readonly pages: readonly string[];
+  readonly webhooks: readonly string[];
+}
+
+const userName = 'reboot-agents';
+const lostText = 'the store has lost its policies, pauses and blocked versions';
+const newStore: StoreState = {
+  hasUsers: true,
+  hasAgentsUser: false,
+  groups: [],
+  pages: [],
+  webhooks: [],
+};
+
+export async function init(
+  given: Context,
+  options: InitOptions,
+  machine: Machine,
+): Promise<Answer> {
+  const plan = await planOf(given, options, machine);
+  const { member, group } = plan;
+  const context = member === undefined ? given : contextOf(given, member.access);
+  const isNew = member !== undefined && !member.hasData;
+  // Test the webhook before creating a new store.
+  if (isNew && options.dryRun !== true) await checkWebhook(plan, newStore);
+  if (options.dryRun === true) {
+    const found = isNew ? newStore : await withClient(context, (client) => inspect(client, plan));
+    await checkWebhook(plan, found);
+    return dryRunAnswer(plan, found);
+  }
+  return HostChanges.make(machine, async (changes) => {
+    if (member !== undefined) await startMember(given, member, { machine, changes });
+    return withClient(context, async (client) => {
+      const found = await inspect(client, plan);
+      if (!isNew) await checkWebhook(plan, found);
+      const token = await tokenOf(context, client, { plan, found });
+      const text = encodeToken(token);
+      const operator = await operatorOf(client);
+      if (hasLostFleet(plan, found)) await operator.pause('fleet', lostText);
+      if (!found.groups.includes(group)) await operator.setGroup(group, initialPolicy(group));
+      const balancers = statsPagesOf(plan, found);
+      if (String(balancers) !== String(found.pages)) await operator.setGroup(group, { balancers });
+      const webhook = newWebhook(plan, found);
+      if (webhook !== undefined) await operator.setWebhooks([webhook]);
+      await changes.write({ path: machine.paths.token, text: `${text}\n`, mode: secretMode });
+      await setCredentials(context, client, token);
+      if (member !== undefined) await changes.write(await fleetAdminFile(machine, member, token));
+      const statsWarnings = await statsPageWarnings(balancers);
+      return answerOf(plan, found, { token, text, written: changes.written, statsWarnings });
+    });
+  });
+}
+
+/** The file's marker line records that the store has a fleet. */
+async function fleetAdminFile(
+  { paths }: Machine,
+  { access }: LocalMember,
+  token: Token,
+): Promise<PlannedFile> {
+  const file = await adminFile(paths, [...access.endpoints.slice(0, 1), ...token.endpoints]);
+  return { ...file, text: file.text.replace(markerOf('member init'), markerOf('reboot init')) };
+}
+
+async function planOf(context: Context, options: InitOptions, machine: Machine): Promise<InitPlan> {
+  const { notify, address, dryRun } = options;
+  if (typeof notify === 'string') webhookUrl(notify);
+  for (const page of options.balancer ?? []) orUsageError(() => pageUrl(page), '--balancer');
+  // The shell may have sourced the admin file.
+  const hasStore =
+    context.endpointsFrom !== undefined && !(await isLocalMember(machine.paths, context.endpoints));
+  if (hasStore && address !== undefined)
+    throw new UsageError(
+      `--address only applies to a new member, but ${context.endpointsFrom} points to an existing store`,
+    );
+  if (hasStore && options.tlsSan !== undefined)
+    throw new UsageError(
+      `--tls-san only applies to this host's member, but ${context.endpointsFrom} points to another store`,
+    );
+  if (dryRun !== true) requireRoot(machine);
+  if (!hasStore && dryRun !== true) await requireUnit(machine, memberUnit);
+  const { paths } = machine;
+  const member = hasStore
+    ? undefined
+    : await planMember(
+        machine,
+        options,
+        'to add a fleet to an existing store, specify its --endpoints',
+      );
+  // A new member has a new CA, so an earlier token is of no use.
+  const text = member?.files.length ? undefined : await readIfAny(paths.token);
+  const earlier = decodeToken(text ?? '');
+  if (earlier !== undefined && !isSameStore(earlier, member?.access ?? storeOf(context))) {
+    throw new Error(
+      `${paths.token} contains the token for another store at ${earlier.endpoints}; move that file aside first`,
+    );
+  }
+  await refuseOtherFleet(paths, member?.access ?? storeOf(context));
+  const group = checkedGroup(options.group ?? earlier?.group ?? 'web');
+  const past = member?.files.length ? undefined : await earlierFleetOf(paths, { member, earlier });
+  return { options, machine, group, member, earlier, past };
+}
+
+/**
+ * The token is a secret, so an operator may have deleted it. The admin and agent files are evidence
+ * too.
+ */
+async function earlierFleetOf(
+  paths: Paths,
+  { member, earlier }: Pick<InitPlan, 'member' | 'earlier'>,
+): Promise<InitPlan['past']> {
+  if (earlier !== undefined) return { hadLogin: earlier.login !== undefined };
+  if (member !== undefined && markerIn(await readIfAny(paths.admin)) === 'reboot init')
+    return { hadLogin: true };
+  const agent = await readIfAny(paths.agent);
+  return isMarked(agent) ? { hadLogin: 'LOCKSTEP_USER' in variablesIn(agent) } : undefined;
+}
+
+/** @throws Error if the agent of this host uses another store. Commands here would then go to the wrong fleet. */
+async function refuseOtherFleet(paths: Paths, store: StoreAccess): Promise<void> {
+  const { LOCKSTEP_ENDPOINTS: endpoints, LOCKSTEP_CACERT: caFile } = variablesIn(
+    (await readIfAny(paths.agent)) ?? '',
+  );
+  if (endpoints === undefined) return;
+  const ca = caFile === undefined ? undefined : await readIfAny(caFile);
+  if (isSameStore({ endpoints: endpoints.split(','), ca }, store)) return;
+  throw new Error(
+    `this host belongs to the fleet at ${endpoints}, so nothing was changed. To print that fleet's token, rerun init on the host where it first ran. To leave the fleet, stop the agent, decommission this host, and delete ${paths.agent}`,
+  );
+}
+
+function storeOf({ endpoints, tls }: Context): StoreAccess {
+  // The file may also hold a private key.
+  const certificates = String(tls()?.ca ?? '').match(
+    /-+BEGIN CERTIFICATE-+[^-]+-+END CERTIFICATE-+/g,
+  );
+  return { endpoints, ca: certificates?.map((one) => `${one}\n`).join('') };
+}
+
+/** @throws Error if the agents' user exists, and this host has not made it. */
+async function inspect(client: Client, { earlier, options, group, machine }: InitPlan): Promise<StoreState> {
+  const [auth, keys] = [new Auth(client), new FleetKeys()];
+  const isEnabled = await isAuthEnabled(auth);
+  const users = isEnabled === false && earlier?.login === undefined ? [] : await auth.users();
+  if (users.includes(userName) && earlier?.login === undefined && options.newToken !== true) {
+    throw new Error(
+      `user ${userName} already exists, either because init ran on another host or because the token was deleted; copy that token to ${machine.paths.token}, or replace it with --new-token`,
+    );
+  }
+  const onUnreadable = (name: string, why: string): void => {
+    if (name === group) throw new Error(printableText(`${name} cannot be read: ${why}`));
+  };
+  const policies = await (await operatorOf(client)).groups({ onUnreadable });
+  return {
+    hasUsers: isEnabled ?? users.includes('root'),
+    hasAgentsUser: users.includes(userName),
+    groups: [...policies.keys()],
+    pages: policies.get(group)?.balancers ?? [],
+    webhooks: (await readWebhooks(client, keys, {})).urls,
+  };
+}
+
+/** Returns whether the store has lost the fleet of an earlier `init`, whose agents may still run. */
+function hasLostFleet({ past }: InitPlan, { groups, hasAgentsUser }: StoreState): boolean {
+  if (past === undefined) return false;
+  // An operator or a script may have declared a group since the loss, but only init creates the
+  // user.
+  return groups.length === 0 || (past.hadLogin && !hasAgentsUser);
+}
+
+function statsPagesOf({ options: { balancer } }: InitPlan, { pages }: StoreState): readonly string[] {
+  return balancer === undefined ? pages : [...new Set(balancer)];
+}
+
+function newWebhook({ options: { notify } }: InitPlan, { webhooks }: StoreState): string | undefined {
+  return typeof notify === 'string' && !webhooks.includes(webhookUrl(notify).href)
+    ? notify
+    : undefined;
+}
+
+/**
+ * @throws Error if nobody would be notified, another webhook would be replaced, or the new one
+ * doesn't work.
+ */
+async function checkWebhook(plan: InitPlan, found: StoreState): Promise<void> {
+  const { options, earlier, past } = plan;
+  const isNewFleet = past === undefined || hasLostFleet(plan, found);
+  if (options.notify === undefined && found.webhooks.length === 0 && isNewFleet) {
+    throw new UsageError(
+      'missing --notify URL: without a webhook, nobody is alerted when a rollout halts; to continue without one, use --no-notify',
+    );
+  }
+  const url = newWebhook(plan, found);
+  if (url === undefined) return;
+  if (found.webhooks.length > (earlier === undefined ? 0 : 1)) {
+    throw new Error(
+      'the fleet already has other webhooks; omit --notify, or change them with "lockstep reboot fleet set"',
+    );
+  }
+  const fault = options.dryRun === true ? undefined : await sendTrialMessage(url);
+  if (fault === undefined) return;
+  throw new Error(
+    `the webhook at ${new URL(url).origin} did not accept a test message (${fault}); fix the --notify URL, or use --no-notify`,
+  );
+}
+
+async function tokenOf(
+  context: Context,
+  client: Client,
+  { plan, found }: { readonly plan: InitPlan; readonly found: StoreState },
+): Promise<Token> {
+  const { member, group, earlier, options } = plan;
+  const members = member === undefined ? [] : await new Members(client).list();
+  const addresses = members.flatMap(({ clientAddress }) => clientAddress || []).sort();
+  const kept = options.newToken === true ? undefined : earlier?.login;
+  const login = kept ?? { name: userName, password: randomBytes(16).toString('hex') };
+  return {
+    endpoints: addresses.length > 1 ? addresses : context.endpoints,
+    group,
+    ca: storeOf(context).ca,
+    login: found.hasUsers ? login : undefined,
+  };
+}
+
+/** Keeps a working password, because changing it would log the agents out. */
+async function setCredentials(context: Context, client: Client, token: Token): Promise<void> {
+  if (token.login === undefined) return;
+  const { name, password } = token.login;
+  const auth = new Auth(client);
+  const role = await setSharedAgentRole(client);
+  const exists = (await auth.users()).includes(name);
+  if (!exists) await auth.addUser(name, password);
+  if (!(await auth.rolesOf(name)).includes(role)) await auth.grantRole(name, role);
+  if (!exists) return;
+  await withClient(contextOf(context, token), (own) => own.get(new FleetKeys().guard)).catch(
+    (error: unknown) => {
+      if (!(error instanceof LockstepError) || error.code !== 'auth_failed') throw error;
+      return auth.changePassword(name, password);
+    },
+  );
+}
+
+/** Returns what the fleet has after `init`. */
+function fleetLines(plan: InitPlan, found: StoreState): string[] {
+  const { member, group } = plan;
+  const webhook = newWebhook(plan, found);
+  const origins = (webhook === undefined ? found.webhooks : [webhook]).map(
+    (url) => new URL(url).origin,
+  );
+  return [
+    ...(member === undefined
+      ? []
+      : [
+          `member   ${member.access.endpoints[0]}, with TLS and authentication, as ${memberUnit}`,
+          `console  https://${member.access.endpoints[0]}/`,
+        ]),
+    found.groups.includes(group)
+      ? `group    ${group}, existing policy unchanged`
+      : `group    ${group}: one host at a time; the first host tests each update for an hour`,
+    ...statsPagesOf(plan, found).map((page) => `balancer ${new URL(page).origin}`),
+    `webhook  ${origins.join(', ') || 'none'}`,
+    ...(found.hasUsers ? [`user     ${userName}, for the agents`] : []),
+  ];
+}
+
+function dryRunAnswer(plan: InitPlan, found: StoreState): Answer {
+  const memberFiles =
+    plan.member === undefined ? [] : [...plan.member.files, ...plan.member.extension];
+  const files = [...memberFiles.map(({ path }) => path), plan.machine.paths.token];
+  return {
+    json: { dryRun: true, group: plan.group, files },
+    text: [...fleetLines(plan, found), ...pathList('would write:', files), 'Nothing was changed.'],
+  };
+}
+
+interface InitResult {
+  readonly token: Token;
+  readonly text: string;
+  readonly written: readonly string[];
+  /** Warnings about the stats pages. */
+  readonly statsWarnings: readonly string[];
+}
+
+function answerOf(plan: InitPlan, found: StoreState, { token, text, written, statsWarnings }: InitResult): Answer {
+  const { endpoints, group, login } = token;
+  const pages = statsPagesOf(plan, found);
+  const isLocal = endpoints.some((one) => /^(\w+:\/\/)?(127\.|localhost\b|\[::1\])/.test(one));
+  const isDeleted = plan.earlier === undefined && plan.past?.hadLogin === true;
+  const isReplaced = (plan.options.newToken === true || isDeleted) && login !== undefined;
+  return {
+    json: { endpoints, group, token: text, files: written },
+    text: [
+      ...fleetLines(plan, found),
+      ...pathList('wrote:', written),
+      '',
+      'HAProxy needs these lines. For any other load balancer, pass --health-port to join instead.',
+      ...haproxyLines(agentCheckPort, pages),
+      ...(pages.length === 0
+        ? [
+            `Then register the stats page: lockstep reboot groups set ${group} --balancer http://HAPROXY:8404/`,
+          ]
+        : []),
+      '',
+      "Run this as root on each host, using its service's health check URL. Keep the token secret.",
+      `  echo ${text} | lockstep reboot join - --serves http://127.0.0.1:8080/health`,
+      '',
+      'Finally, check that no host is down: lockstep reboot status',
+    ],
+    warnings: [
+      ...statsWarnings,
+      ...(hasLostFleet(plan, found)
+        ? [
+            `the fleet is paused because ${lostText}; set them again, then run "lockstep reboot resume --all"`,
+          ]
+        : []),
+      ...(isReplaced
+        ? ['the previous token is no longer valid; each host must rejoin before it can reboot']
+        : []),
+      ...(isLocal ? [`the token points to ${endpoints}, which other hosts cannot reach`] : []),
+      ...(login === undefined
+        ? [
+            'authentication is disabled, so anyone who can reach the store can reboot all hosts; run "lockstep auth enable", then rerun init and join',
+          ]
+        : []),
+    ],
+  };
+}
+
+function pathList(title: string, paths: readonly string[]): string[] {
+  return paths.length === 0 ? [] : [title, ...paths.map((path) => `  ${path}`)];
+}

@@ -1,0 +1,70 @@
+import { readFile } from 'node:fs/promises';
+import { isIP } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import { formatAddress } from '@lockstep/client/internal/base';
+import { isHostName } from '../certificates/certificate.ts';
+import { UsageError } from '../framework/index.ts';
+import { listenFault } from '../framework/listen-fault.ts';
+
+/** Where a member listens, and how other hosts reach it. */
+export interface MemberAddress {
+  readonly host: string;
+  /** The client port. The peer port is the next one. */
+  readonly port: number;
+  /** `host:port` for clients and for other members. */
+  readonly client: string;
+  readonly peer: string;
+  /**
+   * On Debian, a host's own name resolves to loopback, so a member addressed by name listens on all
+   * interfaces.
+   */
+  readonly bound: string;
+  readonly listen: { readonly client: string; readonly peer: string };
+}
+
+/** @param what names the text in an error. @throws UsageError */
+export function parseMemberAddress(text: string, what: string): MemberAddress {
+  const [, host = '', digits = '2379'] =
+    isIP(text) !== 0 ? [text, text] : (/^\[?(.*?)\]?(?::(\d{1,5}))?$/.exec(text) ?? []);
+  const port = Number(digits);
+  const isNamed = isIP(host) === 0;
+  const isHost = isNamed
+    ? isHostName(host) && !/\*|^[\d.]+$/.test(host)
+    : !/^(0\.0\.0\.0|::)$/.test(host);
+  if (!isHost || port < 1 || port > 65_534)
+    throw new UsageError(`${what} is "${text}"; it must be the host's IP address or hostname`);
+  const bound = isNamed ? '0.0.0.0' : host;
+  const both = (name: string): MemberAddress['listen'] => ({
+    client: formatAddress({ host: name, port }),
+    peer: formatAddress({ host: name, port: port + 1 }),
+  });
+  return { host, port, bound, ...both(host), listen: both(bound) };
+}
+
+/** Returns the only address of this host, or that of its default route. */
+export async function ownAddress(): Promise<string> {
+  const all = Object.entries(networkInterfaces()).flatMap(([device, addresses = []]) =>
+    addresses
+      .filter(({ internal, family }) => !internal && family === 'IPv4')
+      .map(({ address }) => ({ device, address })),
+  );
+  const routes = await readFile('/proc/net/route', 'utf8').catch(() => '');
+  const [, routed] = /^(\S+)\t00000000\t/m.exec(routes) ?? [];
+  const found = all.length === 1 ? all[0] : all.find(({ device }) => device === routed);
+  if (found !== undefined) return found.address;
+  const known = all.map(({ address }) => address).join(', ') || 'no IPv4 address';
+  throw new UsageError(`use --address to specify how other hosts reach this one (it has ${known})`);
+}
+
+/** @param ifTaken the next step if another program uses a port. @throws Error if a member could not listen. */
+export async function checkPorts({ bound, port }: MemberAddress, ifTaken: string): Promise<void> {
+  for (const one of [port, port + 1]) {
+    const fault = await listenFault(bound, one);
+    if (fault === undefined) continue;
+    const reasons: Readonly<Record<string, string>> = {
+      EADDRINUSE: `port ${one} is in use by another program: ${ifTaken}`,
+      EADDRNOTAVAIL: `${bound} is not one of this host's addresses: check --address`,
+    };
+    throw new Error(reasons[fault.code ?? ''] ?? fault.message);
+  }
+}

@@ -1,0 +1,69 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type ByteString, bytesFromArray, bytesFromText } from '@lockstep/client/protocol';
+import {
+  agoText,
+  bytesText,
+  countOf,
+  failureText,
+  keyText,
+  preview,
+  secondsText,
+  valuePreview,
+} from './format.ts';
+
+const bytes = (text: string): ByteString => bytesFromText(text) ?? assert.fail();
+
+test('keyText() returns one line with invisible characters escaped', () => {
+  assert.equal(keyText(bytes('grün/😀')), 'grün/😀');
+  assert.equal(keyText(bytes('a\nb\u202ec')), 'a\\u{a}b\\u{202e}c');
+  assert.equal(keyText(bytesFromArray(Uint8Array.of(0xff, 1))), '0xff01');
+});
+
+test('white space that is seldom meant is shown, and words and emoji keep their joiners', () => {
+  assert.equal(keyText(bytes(' a b /c\u00a0d ')), '␣a b␣/c\\u{a0}d␣');
+  assert.deepEqual(
+    ['db-1 ', 'true\n', 'a\nb\n'].map((text) => valuePreview(text)),
+    ['db-1␣', 'true↵', 'a b '],
+  );
+  for (const text of ['می\u200cخواهم', '👩\u200d👧']) assert.equal(keyText(bytes(text)), text);
+  assert.equal(keyText(bytes('a\u200db')), 'a\\u{200d}b');
+});
+
+test('preview() does not split characters', () => {
+  assert.equal(preview(bytes('short\n text')), 'short text');
+  assert.equal(preview(bytes('ü'.repeat(500)), 10), `${'ü'.repeat(10)}…`);
+  assert.equal(preview(bytes(`a${'ü'.repeat(500)}`), 10), `a${'ü'.repeat(9)}…`);
+});
+
+test('sizes, durations and counts are rounded and have a unit', () => {
+  assert.deepEqual([0, 1023, 1024, 1536, 200 * 1024, 2 ** 31].map(bytesText), [
+    '0 B',
+    '1023 B',
+    '1.0 KiB',
+    '1.5 KiB',
+    '200 KiB',
+    '2.0 GiB',
+  ]);
+  assert.deepEqual([-1, 90, 3600, 86_400, 40 * 86_400].map(secondsText), [
+    '0 s',
+    '90 s',
+    '60 min',
+    '24 h',
+    '40 d',
+  ]);
+  assert.deepEqual([countOf(1, 'key'), countOf(1200, 'key')], ['1 key', '1,200 keys']);
+});
+
+test('failureText() returns a sentence', () => {
+  assert.equal(failureText(new Error('no member answers')), 'No member answers.');
+  assert.equal(failureText(new Error('Stopped.')), 'Stopped.');
+});
+
+test('agoText rounds down, and takes a time in the future for now', () => {
+  const minutes = [-5, 0.9, 3.9, 59, 60, 47.9 * 60, 72 * 60];
+  assert.deepEqual(
+    minutes.map((count) => agoText(count * 60_000)),
+    ['just now', 'just now', '3 min ago', '59 min ago', '1 h ago', '47 h ago', '3 days ago'],
+  );
+});

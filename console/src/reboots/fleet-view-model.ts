@@ -1,0 +1,110 @@
+import {
+  type HostSign,
+  hostName,
+  hostsByGroup,
+  signsOf,
+} from '@lockstep/reboot-coordinator/internal/description';
+import type {
+  BlockKind,
+  FleetStatus,
+  GroupStatus,
+  HostStatus,
+} from '@lockstep/reboot-coordinator/policy';
+import { countOf, countText } from '../page/format.ts';
+
+/** An outline for each sign, on a grid of 16 by 16, because colours alone are not accessible. */
+export const symbols: Readonly<Record<HostSign, string>> = {
+  idle: 'M8 4.5a3.5 3.5 0 1 0 0 7 3.5 3.5 0 0 0 0-7',
+  waiting: 'M8 2a6 6 0 1 0 0 12A6 6 0 0 0 8 2M8 5v3.2l2 1.3',
+  granted: 'M5 3v10l8-5z',
+  draining: 'M8 2v8M5 7l3 3 3-3M3 13.5h10',
+  rebooting: 'M8 2v5.5M4.8 4a5.2 5.2 0 1 0 6.4 0',
+  verifying: 'M1.5 8.5h3L6.5 3l3 10 2-4.5h3',
+  overdue: 'M4 2h8v2L8 8l4 4v2H4v-2l4-4-4-4z',
+  failed: 'M8 2 14.5 13.5h-13zM8 6.5v3M8 11.5v.01',
+  done: 'm3 8.5 3.2 3.2L13 4.8',
+  absent: 'M8 2a6 6 0 1 0 0 12A6 6 0 0 0 8 2M3.8 3.8l8.4 8.4',
+  paused: 'M5.5 3.5v9M10.5 3.5v9',
+  quarantined: 'M3.5 7h9v6.5h-9zM5.5 7V5a2.5 2.5 0 0 1 5 0v2',
+};
+
+export interface GroupViewModel {
+  readonly status: GroupStatus;
+  /** Sorted by name, so that a cell does not move when its state changes. */
+  readonly hosts: readonly HostStatus[];
+  /** Says how many slots are in use, and by what, if not by reboots. */
+  readonly slots: string;
+}
+
+export interface FleetViewModel {
+  readonly status: FleetStatus;
+  readonly groups: readonly GroupViewModel[];
+  readonly counts: ReadonlyMap<HostSign, number>;
+  /** By id. */
+  readonly hosts: ReadonlyMap<string, HostStatus>;
+}
+
+export function viewModelOf(status: FleetStatus): FleetViewModel {
+  const counts = new Map<HostSign, number>();
+  for (const sign of status.hosts.flatMap(signsOf)) counts.set(sign, (counts.get(sign) ?? 0) + 1);
+  const byGroup = hostsByGroup(status);
+  return {
+    status,
+    groups: status.groups.map((group) => ({
+      status: group,
+      hosts: byName(byGroup.get(group.name) ?? []),
+      slots: slotsText(group, byGroup.get(group.name) ?? []),
+    })),
+    counts,
+    hosts: new Map(status.hosts.map((host) => [host.id, host])),
+  };
+}
+
+const rebooting: ReadonlySet<HostSign> = new Set(['granted', 'draining', 'rebooting', 'verifying']);
+
+/** A host that is down uses up a slot that it was never granted, so more slots can be taken than there are. */
+function slotsText({ taken, slots }: GroupStatus, hosts: readonly HostStatus[]): string {
+  const others = hosts.filter(({ state }) => !rebooting.has(state));
+  const granted = hosts.length - others.length;
+  const shown = Math.max(granted, Math.min(taken, slots));
+  const parts = [`${countText(shown)} of ${countOf(slots, 'slot')} in use`];
+  if (granted > slots) parts.push('over the limit');
+  if (taken > granted) {
+    const absent = others.filter(({ isAlive }) => !isAlive).length;
+    const down = taken - granted - absent;
+    if (absent > 0) parts.push(`${countOf(absent, 'host')} not connected`);
+    if (down > 0) parts.push(`${countOf(down, 'host')} down`);
+  }
+  // Explain why hosts are waiting although slots are free.
+  const [wider] = hosts.flatMap(({ whyNot: [reason] = [] }) =>
+    (reason?.kind === 'fleet_full' || reason?.kind === 'zone_full') && !reason.isLasting ? reason : [],
+  );
+  return parts.join(', ') + (wider === undefined ? '' : `; waiting because ${wider.message}`);
+}
+
+const limitNames: Partial<Record<BlockKind, string>> = {
+  full: 'group',
+  zone_full: 'zone',
+  fleet_full: 'fleet',
+};
+
+/** Returns the limit that a host is waiting for, unless something else comes first. */
+export function limitOf({ whyNot: [reason] = [] }: HostStatus): string | undefined {
+  const name = reason && limitNames[reason.kind];
+  return name && `the ${name} limit`;
+}
+
+/** Sorts `web-2` before `web-10`. */
+function byName(hosts: readonly HostStatus[]): readonly HostStatus[] {
+  return hosts
+    .map((host) => ({ host, order: sortKeyOf(hostName(host)) }))
+    .sort((a, b) =>
+      a.order < b.order ? -1 : a.order > b.order ? 1 : a.host.id < b.host.id ? -1 : 1,
+    )
+    .map(({ host }) => host);
+}
+
+/** Pads numbers to the same width, so that they sort by value. */
+function sortKeyOf(name: string): string {
+  return name.replace(/\d+/g, (digits) => digits.padStart(12, '0'));
+}

@@ -1,0 +1,64 @@
+/** A block holds back an update, not the host, so the host needs to know what to skip. */
+import { type Compare, compare } from '@lockstep/client';
+import { ifValid } from '../policy/policy-error.ts';
+import type { VersionPauseRecord } from '../policy/records/records.ts';
+import {
+  decodeVersionPause,
+  isOnlyForNewKernel,
+  blockedPackagesOf,
+  retestablePackages,
+} from '../policy/records/blocks-and-halts.ts';
+import { readVersionPause } from '../policy/records/stored-records.ts';
+import type { AgentContext } from './context.ts';
+import type { BlockedUpdates } from './host.ts';
+
+export interface BlockedForHost extends BlockedUpdates {
+  /** The packages that this host has failed with, and could clear by staying healthy. */
+  readonly ownPackages: readonly string[];
+}
+
+/** Reads which updates are blocked or paused, and tells the host. */
+export async function syncBlockedUpdates(context: AgentContext): Promise<BlockedForHost> {
+  const { store, settings, until } = context;
+  const [versions, packages, ownPackages]: [string[], string[], string[]] = [[], [], []];
+  for await (const { what, text } of store.records(store.keys.versionPauses, { signal: until })) {
+    if (what.kind !== 'versionPause') continue;
+    // While a record cannot be read, no host gets a slot.
+    const hold = ifValid(() => readVersionPause(text));
+    if (what.version !== context.version || !exemptsRunningKernel(hold)) versions.push(what.version);
+    packages.push(...blockedPackagesOf(hold?.stop));
+    const own = hold?.stop?.failures?.filter(({ host }) => host === settings.id) ?? [];
+    ownPackages.push(...own.flatMap(retestablePackages));
+  }
+  settings.host.holdBack({ versions, packages });
+  return { versions, packages, ownPackages };
+}
+
+function exemptsRunningKernel(hold: VersionPauseRecord | undefined): boolean {
+  const { pause, stop } = hold === undefined ? {} : decodeVersionPause(hold);
+  return pause === undefined && stop !== undefined && isOnlyForNewKernel(stop);
+}
+
+/** Returns the condition under which the host may still reboot into this version. */
+export async function ifVersionAllowed(target: string, context: AgentContext): Promise<Compare> {
+  const { client, keys } = context.store;
+  const key = keys.versionPause(target);
+  const kv =
+    target === context.version ? await client.get(key, { signal: context.until }) : undefined;
+  const isExempt =
+    kv !== undefined && exemptsRunningKernel(ifValid(() => readVersionPause(kv.value)));
+  return isExempt ? compare.modRevision(key, '=', kv.modRevision) : compare.missing(key);
+}
+
+/**
+ * Returns whether the next boot would start a blocked or paused version, which not even a manual
+ * reboot may do.
+ */
+export async function wouldBootBlocked(
+  { versions }: BlockedUpdates,
+  context: AgentContext,
+): Promise<boolean> {
+  if (versions.length === 0) return false;
+  const { target } = await context.settings.host.nextVersion(context.until);
+  return target !== undefined && versions.includes(target);
+}

@@ -1,0 +1,362 @@
+import {
+  type CallOptions,
+  type Compare,
+  compare,
+  InvalidError,
+  type Operation,
+  op,
+} from '@lockstep/client';
+import { invalid } from '@lockstep/client/internal';
+import { unknownGroupText } from '../description/group.ts';
+import { ifValid } from '../policy/policy-error.ts';
+import { holdsSlot, isPastReboot, healthFailureOf, stateOf } from '../policy/records/phases.ts';
+import type { HistoryKind, Order, RefusedMachine } from '../policy/records/records.ts';
+import { policyDefaults } from '../policy/records/settings.ts';
+import { decodeVersionPause, encodeBlock, type PauseAndBlock } from '../policy/records/blocks-and-halts.ts';
+import { encodeHost, manualReason } from '../policy/records/stored-host.ts';
+import { readFailure, readOrder, readVersionPause } from '../policy/records/stored-records.ts';
+import { blame } from '../policy/steps/blame.ts';
+import { confirmMachine, machineToConfirm } from '../policy/steps/duplicate-ids.ts';
+import { resumeHost, requestReboot } from '../policy/steps/requests.ts';
+import { releaseSlot } from '../policy/steps/slots.ts';
+import { callOf, type FleetStore, rethrowAsInvalid } from '../store/fleet-store.ts';
+import { unknownHost } from './remove-host.ts';
+import { type FleetSnapshot, clearFailureOp, writeVersionBlock } from './write-blocks.ts';
+
+/** The target of a pause or a resume. */
+export type Scope =
+  | 'fleet'
+  | { readonly group: string }
+  | { readonly host: string }
+  /** All reboots into this OS version. */
+  | { readonly version: string };
+
+export interface PauseOptions extends CallOptions {
+  /** How long the pause lasts. By default, until `resume`. */
+  readonly forMs?: number | undefined;
+  /** Called if an existing pause lasts longer, in which case that pause is kept. */
+  readonly onLonger?: ((earlier: Order) => void) | undefined;
+}
+
+export interface NowOptions extends CallOptions {
+  /** Whether the host may reboot outside the maintenance windows. Requires a reason. */
+  readonly ignoresWindows?: boolean | undefined;
+  /**
+   * How long before the request expires if the host has not been granted a slot. Defaults to 1 hour
+   * with `ignoresWindows`; otherwise the request lasts until `resume`.
+   */
+  readonly forMs?: number | undefined;
+}
+
+export interface ConfirmOptions extends CallOptions {
+  /** The machine's boot ID. Required if several machines were rejected. */
+  readonly bootId?: string | undefined;
+}
+
+const requestBatchSize = 100;
+
+/** Writes operator actions. Each is a single transaction that also adds a history row. */
+export class OperatorActions {
+  readonly #store: FleetStore;
+  readonly #by: string;
+  readonly #read: (call: CallOptions) => Promise<FleetSnapshot>;
+
+  constructor(store: FleetStore, by: string, read: (call: CallOptions) => Promise<FleetSnapshot>) {
+    this.#store = store;
+    this.#by = by;
+    this.#read = read;
+  }
+
+  async pause(
+    scope: Scope,
+    reason: string,
+    { forMs, onLonger, ...call }: PauseOptions,
+  ): Promise<void> {
+    checkDuration(forMs);
+    await this.#requireTarget(scope, call);
+    const at = this.#store.clock.now();
+    const order: Order = {
+      by: this.#by,
+      reason,
+      at,
+      until: forMs === undefined ? undefined : at + forMs,
+    };
+    const key = this.#pauseKey(scope);
+    for (;;) {
+      const kv = await this.#store.client.get(key, call);
+      const { pause: earlier, stop } = parsePauseRecord(kv?.value, { replacesInvalid: forMs === undefined });
+      if (earlier && (earlier.until ?? Infinity) > (order.until ?? Infinity))
+        return onLonger?.(earlier);
+      const success = [op.put(key, JSON.stringify(stop ? encodeBlock(stop, order) : order))];
+      const unchanged = [compare.modRevision(key, '=', kv?.modRevision ?? 0)];
+      if (await this.#write({ kind: 'paused', scope, reason, success, if: unchanged }, call))
+        return;
+    }
+  }
+
+  async resume(scope: Scope, reason: string, call: CallOptions): Promise<void> {
+    await this.#requireTarget(scope, call);
+    const { client, keys, clock } = this.#store;
+    const key = this.#pauseKey(scope);
+    const order = { kind: 'resumed', scope, reason, success: [op.delete(key)] } as const;
+    if (scope === 'fleet' || 'group' in scope) {
+      if (await this.#write({ ...order, if: [compare.exists(key)] }, call)) return;
+      return this.#resetBreakers(order, scope === 'fleet' ? undefined : scope.group, call);
+    }
+    if ('version' in scope) {
+      const hasFailures = await this.#clearVersionFailures(scope.version, call);
+      if (!hasFailures && (await client.get(key, call)) === undefined) {
+        throw invalid(`version ${JSON.stringify(scope.version)} is neither paused nor blocked`);
+      }
+      await this.#write(order, call);
+      return;
+    }
+    const keepsRequest = await this.#isPausedInRollout(scope.host, call);
+    const options = { by: this.#by, ...call };
+    await this.#store.change(
+      scope.host,
+      ({ host }) => host && resumeHost(host, clock.now()),
+      options,
+    );
+    const cancelled = keepsRequest ? [] : [op.delete(keys.now(scope.host))];
+    await this.#write({ ...order, success: [...order.success, ...cancelled] }, call);
+  }
+
+  /**
+   * Resets the circuit breaker of one group or all groups, and deletes their failures. Blocked
+   * versions stay blocked.
+   */
+  async #resetBreakers(
+    order: OperatorAction,
+    group: string | undefined,
+    call: CallOptions,
+  ): Promise<void> {
+    const { keys } = this.#store;
+    const ranges =
+      group === undefined
+        ? [{ prefix: keys.allFailures }, { prefix: keys.breakers }]
+        : [{ prefix: keys.failures(group) }, keys.breaker(group)];
+    const success = ranges.map((range) => op.delete(range));
+    for (;;) {
+      const seen = await this.#read(call);
+      // Coordinators before 1.2 don't record blocked versions, so do that first.
+      if ((await writeVersionBlock(this.#store, seen, call)) !== undefined) continue;
+      const isUnchanged = compare.modRevision({ prefix: keys.allFailures }, '<', seen.revision + 1);
+      if (await this.#write({ ...order, success, if: [isUnchanged] }, call)) return;
+    }
+  }
+
+  /**
+   * Returns whether a paused host has a group-wide reboot request, which resuming the host must not
+   * cancel.
+   */
+  async #isPausedInRollout(host: string, call: CallOptions): Promise<boolean> {
+    const { client, keys } = this.#store;
+    if ((await client.get(keys.hostPause(host), call)) === undefined) return false;
+    const kv = await client.get(keys.now(host), call);
+    return kv !== undefined && rethrowAsInvalid(() => readOrder(kv.value)).isForGroup === true;
+  }
+
+  /**
+   * Removes the version from the failures that count for a breaker, and deletes its other failures.
+   * @returns whether there were any.
+   */
+  async #clearVersionFailures(failed: string, call: CallOptions): Promise<boolean> {
+    const { client, keys } = this.#store;
+    const { fleet } = await this.#read(call);
+    let isFound = false;
+    for await (const { kv, text } of this.#store.records(keys.allFailures, call)) {
+      const stored = ifValid(() => readFailure(text));
+      if (stored?.version !== failed) continue;
+      isFound = true;
+      // A failure that has changed in the meantime was deleted by another resume.
+      const unchanged = [compare.modRevision(kv.key, '=', kv.modRevision)];
+      await client.txn({ compare: unchanged, success: [clearFailureOp(fleet, kv.key, stored)] }, call);
+    }
+    return isFound;
+  }
+
+  async now(host: string, reason: string, options: NowOptions): Promise<void> {
+    const { ignoresWindows = false, ...others } = options;
+    const { forMs = ignoresWindows ? policyDefaults.ignoresWindowsForMs : undefined, ...call } =
+      others;
+    checkDuration(forMs);
+    if (ignoresWindows && reason.trim() === '') {
+      throw invalid('rebooting outside the maintenance windows requires a reason');
+    }
+    // Retry on conflict, because the agent and the coordinator write the record often.
+    for (let isWritten = false; !isWritten; ) {
+      const { clock, keys } = this.#store;
+      const { host: known, revision } = await this.#store.read(host, call);
+      if (known === undefined) throw unknownHost(host);
+      // Agents before 1.2 would delete the request when they release the slot.
+      if (isPastReboot(known.phase)) {
+        throw invalid(
+          `host ${host} is ${stateOf(known.phase)} and still holds its slot; try again when it has finished, or first run: lockstep reboot release ${host} --reason WHY`,
+        );
+      }
+      const at = clock.now();
+      const order: Order = {
+        by: this.#by,
+        reason,
+        at,
+        ignoresWindows: ignoresWindows || undefined,
+        isForRedHost:
+          (healthFailureOf(known.health)?.cause === 'check' && !holdsSlot(known.phase)) || undefined,
+        until: forMs === undefined ? undefined : at + forMs,
+      };
+      // Request the reboot here, without waiting for the agent's next poll.
+      const step =
+        known.via === 'agent' && known.phase.kind !== 'waiting'
+          ? requestReboot(known, { reason: manualReason(order), origin: 'operator' }, at)
+          : undefined;
+      const key = keys.host(host);
+      isWritten = await this.#write(
+        {
+          kind: 'ordered',
+          scope: { host },
+          reason: ignoresWindows ? `outside the maintenance windows: ${reason}` : reason,
+          if: [compare.modRevision(key, '=', revision)],
+          success: [
+            op.put(keys.now(host), JSON.stringify(order)),
+            ...(step === undefined ? [] : [op.put(key, JSON.stringify(encodeHost(step.host)))]),
+          ],
+        },
+        call,
+      );
+    }
+  }
+
+  /** Requests a reboot of these hosts in a group, leaving any existing request unchanged. */
+  async nowInGroup(
+    group: string,
+    hosts: readonly string[],
+    options: PauseOptions & { readonly reason: string },
+  ): Promise<void> {
+    const { reason, forMs } = options;
+    const call = callOf(options);
+    checkDuration(forMs);
+    await this.#requireTarget({ group }, call);
+    const { client, clock, keys } = this.#store;
+    const at = clock.now();
+    const until = forMs === undefined ? undefined : at + forMs;
+    const order: Order = { by: this.#by, reason, at, until, isForGroup: true };
+    const about = `reboot every host once${reason === '' ? '' : `: ${reason}`}`;
+    await this.#write({ kind: 'ordered', scope: { group }, reason: about, success: [] }, call);
+    for (let from = 0; from < hosts.length; from += requestBatchSize) {
+      const some = hosts.slice(from, from + requestBatchSize).map((id) => keys.now(id));
+      const success = (key: string) => [op.put(key, JSON.stringify(order))];
+      await Promise.all(
+        some.map((key) =>
+          client.txn({ compare: [compare.missing(key)], success: success(key) }, call),
+        ),
+      );
+    }
+  }
+
+  async release(host: string, reason: string, call: CallOptions): Promise<void> {
+    if (reason.trim() === '')
+      throw invalid('releasing a slot requires a reason, which is recorded in the history');
+    const { client, keys, clock } = this.#store;
+    const isAlive = (await client.get(keys.alive(host), call)) !== undefined;
+    const isPaused = (await client.get(keys.hostPause(host), call)) !== undefined;
+    await this.#store.change(
+      host,
+      ({ host: known }) => {
+        if (known === undefined) throw unknownHost(host);
+        const at = clock.now();
+        const failure = blame(known, { kind: 'released', isAlive }, { at, isPaused });
+        return releaseSlot(known, at, reason, failure);
+      },
+      { by: this.#by, ...call },
+    );
+  }
+
+  async confirm(
+    host: string,
+    reason: string,
+    { bootId, ...call }: ConfirmOptions,
+  ): Promise<RefusedMachine> {
+    let machine: RefusedMachine | undefined;
+    await this.#store.change(
+      host,
+      ({ host: known }) => {
+        if (known === undefined) throw unknownHost(host);
+        machine = machineToConfirm(known, bootId);
+        return confirmMachine(known, machine, reason);
+      },
+      { by: this.#by, ...call },
+    );
+    if (machine === undefined) throw unknownHost(host);
+    return machine;
+  }
+
+  /** @returns whether the action's conditions were met. */
+  async #write(order: OperatorAction, call: CallOptions): Promise<boolean> {
+    const { kind, scope, reason, success, if: conditions = [] } = order;
+    const about = scope === 'fleet' ? {} : scope;
+    const at = this.#store.clock.now();
+    const entry = this.#store.historyRow({ kind, at, by: this.#by, reason, ...about });
+    const reply = await this.#store.client.txn(
+      { compare: conditions, success: [...success, entry] },
+      call,
+    );
+    return reply.succeeded;
+  }
+
+  #pauseKey(scope: Scope): string {
+    const { keys } = this.#store;
+    if (scope === 'fleet') return keys.fleetPause;
+    if ('group' in scope) return keys.groupPause(scope.group);
+    return 'host' in scope ? keys.hostPause(scope.host) : keys.versionPause(scope.version);
+  }
+
+  /** @throws InvalidError when the host or the group does not exist, or the version is empty. */
+  async #requireTarget(scope: Scope, call: CallOptions): Promise<void> {
+    if (scope === 'fleet') return;
+    if ('version' in scope) {
+      if (scope.version.trim() === '') throw invalid('the version is empty');
+      return;
+    }
+    if ('host' in scope) {
+      const { client, keys } = this.#store;
+      // A pause outlives the removal of its host.
+      if ((await client.get(keys.hostPause(scope.host), call)) !== undefined) return;
+      if ((await this.#store.read(scope.host, call)).host === undefined)
+        throw unknownHost(scope.host);
+      return;
+    }
+    const names = [...(await this.#store.readPolicies(call)).keys()];
+    if (names.includes(scope.group)) return;
+    throw invalid(unknownGroupText(scope.group, names));
+  }
+}
+
+interface OperatorAction {
+  readonly kind: HistoryKind;
+  readonly scope: Scope;
+  readonly reason: string;
+  readonly if?: readonly Compare[] | undefined;
+  readonly success: readonly Operation<unknown>[];
+}
+
+export function checkDuration(forMs: number | undefined): void {
+  if (forMs !== undefined && !(forMs > 0))
+    throw invalid(`forMs is ${forMs}; it must be greater than 0`);
+}
+
+/**
+ * @param replacesInvalid whether to treat a corrupt record as missing. That is safe for an
+ * indefinite pause, which can't shorten another.
+ */
+function parsePauseRecord(
+  text: string | undefined,
+  { replacesInvalid }: { readonly replacesInvalid: boolean },
+): Partial<PauseAndBlock> {
+  try {
+    return text === undefined ? {} : decodeVersionPause(rethrowAsInvalid(() => readVersionPause(text)));
+  } catch (error) {
+    if (replacesInvalid && error instanceof InvalidError) return {};
+    throw error;
+  }
+}

@@ -1,0 +1,35 @@
+import { type CallOptions, op } from '@lockstep/client';
+import type { Fleet } from '../policy/fleet.ts';
+import { passesOf } from '../policy/canary-passes.ts';
+import type { FleetStore } from '../store/fleet-store.ts';
+
+/** Bounds how late a pass is recorded if hosts change between checks. */
+const checkEveryMs = 60_000;
+
+/** Records the canary passes that are due, and deletes those that a failure contradicts. */
+export class PassRecorder {
+  /** When to call {@link write} next, unless a slot is about to be granted. */
+  dueAt = 0;
+  readonly #store: FleetStore;
+
+  constructor(store: FleetStore) {
+    this.#store = store;
+  }
+
+  /** @returns the revision of the last write; undefined if all records were up to date. */
+  async write(fleet: Fleet, now: number, call: CallOptions): Promise<number | undefined> {
+    const { client, keys } = this.#store;
+    const found = [...fleet.groups.values()].map((group) => ({
+      key: keys.passes(group.name),
+      ...passesOf(fleet, group, now),
+    }));
+    let revision: number | undefined;
+    for (const { key, toRecord: passes } of found) {
+      if (passes === undefined) continue;
+      const reply = await client.txn({ success: [op.put(key, JSON.stringify({ passes }))] }, call);
+      revision = reply.header.revision;
+    }
+    this.dueAt = Math.min(now + checkEveryMs, ...found.map(({ nextAt }) => nextAt));
+    return revision;
+  }
+}

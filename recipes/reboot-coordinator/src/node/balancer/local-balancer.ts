@@ -1,0 +1,109 @@
+/**
+ * Rebooting the host that runs a group's only working HAProxy takes the site down, whichever group
+ * that host is in.
+ */
+import { lookup } from 'node:dns/promises';
+import type { Backend } from '../../agent/host.ts';
+import { isLoopback } from './connections.ts';
+import type { HaproxyOptions } from './haproxy.ts';
+import { hostOfPage, portOfPage } from './stats-page.ts';
+
+const advice = 'at a convenient time, run: lockstep reboot now HOST';
+
+export interface Network extends Pick<HaproxyOptions, 'read'> {
+  /** Returns the addresses of this host. */
+  readonly addresses: () => readonly string[];
+  /** Returns the addresses of a name; none if it is unknown. Rejects if the resolver fails. */
+  readonly resolve: (name: string) => Promise<readonly string[]>;
+  readonly isListening: (port: number) => Promise<boolean>;
+}
+
+export async function resolveName(name: string): Promise<string[]> {
+  const found = await lookup(name, { all: true }).catch((error: NodeJS.ErrnoException) => {
+    if (error.code === 'ENOTFOUND') return [];
+    throw error;
+  });
+  return found.map(({ address }) => address);
+}
+
+function isOwnAddress(address: string, { addresses }: Network): boolean {
+  return isLoopback(address) || addresses().includes(address);
+}
+
+/** Compares addresses, because this host may not be able to read another group's stats page. */
+async function runsHere(page: string, network: Network): Promise<boolean> {
+  const name = hostOfPage(page);
+  // A loopback URL means that each host runs its own HAProxy.
+  if (name === 'localhost' || isLoopback(name)) return false;
+  const found = await network.resolve(name);
+  if (found.length > 0) return found.every((address) => isOwnAddress(address, network));
+  // The name may belong to another network, or have been deleted by mistake.
+  if (await network.isListening(portOfPage(page))) throw new Error(`cannot resolve ${name}`);
+  return false;
+}
+
+/** Treats the load balancers of each group like a backend, if this host runs some but not all of them. */
+export async function otherBalancers(
+  groups: readonly (readonly string[])[],
+  network: Network,
+  signal: AbortSignal,
+): Promise<Backend[]> {
+  const listens = (page: string): Promise<boolean> =>
+    network.isListening(portOfPage(page)).catch(() => true);
+  const found = new Map<string, Backend>();
+  for (const all of groups) {
+    const pages = all.filter((page) => URL.canParse(page));
+    const name = `load balancers at ${pages
+      .map((page) => new URL(page).host)
+      .sort()
+      .join(', ')}`;
+    if (pages.length < 2 || found.has(name)) continue;
+    const isHere = await Promise.all(
+      pages.map((page) => runsHere(page, network).catch(() => listens(page))),
+    );
+    if (!isHere.includes(true) || !isHere.includes(false)) continue;
+    // A stats page may deny access to its own host.
+    const works = await Promise.all(
+      pages.map(
+        async (page, at) =>
+          (await network.read(page, signal)).kind === 'read' || (isHere[at] && listens(page)),
+      ),
+    );
+    const worksAt = (place: boolean): boolean => isHere.some((is, at) => is === place && works[at]);
+    // Two other pages may be on one host, so the load balancers reboot one at a time.
+    found.set(name, { name, spares: worksAt(false) ? 1 : 0, isUsed: worksAt(true) });
+  }
+  return [...found.values()];
+}
+
+/**
+ * Returns why a reboot would cut off traffic to other servers.
+ * @param groups each group's stats pages.
+ */
+export async function whyOnlyBalancer(
+  groups: readonly (readonly string[])[],
+  network: Network,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  for (const pages of groups) {
+    const valid = pages.filter((page) => URL.canParse(page));
+    const places = await Promise.allSettled(valid.map((page) => runsHere(page, network)));
+    if (places.some((place) => place.status === 'fulfilled' && !place.value)) continue;
+    const unresolved = places.find((place) => place.status === 'rejected');
+    if (unresolved !== undefined)
+      return `it needs a reboot, but cannot determine whether it runs the only HAProxy: ${(unresolved.reason as Error).message}; ${advice}`;
+    for (const page of valid) {
+      const reading = await network.read(page, signal);
+      // A stats page may deny access to its own host. Without `stats show-legends`, any server may
+      // be another host.
+      if (
+        reading.kind === 'unreadable' ||
+        reading.rows.some(
+          ({ address }) => address === undefined || !isOwnAddress(address.host, network),
+        )
+      )
+        return `it needs a reboot, which will take the site down because it runs the HAProxy at ${new URL(page).host}; ${advice}`;
+    }
+  }
+  return undefined;
+}

@@ -1,0 +1,58 @@
+/** Explains why a rollout is halted or a version is blocked, and what to do about it. */
+import { nameOf } from './fleet-host.ts';
+import type { FleetState } from './fleet-state.ts';
+import { type FailureRecord, type Stop, quoteVersion } from './records/records.ts';
+import { failedText, listText } from './host-text.ts';
+
+/**
+ * `db-1 has failed on 6.1.0-32 (it has no network)`
+ * @param about the version that the sentence has named already.
+ */
+export function failuresText(fleet: FleetState, { reason, failures }: Stop, about?: string): string {
+  // Records from before 1.2 have only a reason.
+  if (failures === undefined || failures.length === 0) return `hosts failed (${reason})`;
+  const sentence = ({ host: id, version, reason: why }: FailureRecord): string => {
+    const host = fleet.hosts.get(id);
+    return `${host ? nameOf(host) : id} ${failedText(version === about ? undefined : version)} (${why})`;
+  };
+  return listText(failures.map(sentence));
+}
+
+/**
+ * Suggests waiting first, because `resume` lets hosts boot the failed version. That command is
+ * still needed for a fixed libc, which doesn't change the version.
+ */
+export function blockRemedy(fleet: FleetState, { failures = [] }: Stop, version: string): string {
+  const broken = fleet.holders.filter(
+    ({ record, phase }) =>
+      phase.kind === 'broken' && failures.some(({ host }) => host === record.id),
+  );
+  const repair =
+    broken.length === 0
+      ? ''
+      : `fix ${listText(broken.map(nameOf))} first, because a failed host keeps its slot; `;
+  return `${repair}${newerVersionHint}; ${retryRemedy(version)}`;
+}
+
+export const newerVersionHint = 'a newer version will roll out automatically';
+
+export function retryRemedy(version: string): string {
+  return `to retry this one, run: lockstep reboot resume --os-version ${quoteVersion(version)}`;
+}
+
+export function resumeGroupRemedy(group: string): string {
+  return `fix the hosts, then run: lockstep reboot resume --group ${group}`;
+}
+
+/** A resumed group boots the same version again, unless that version is blocked or paused. */
+export function groupRemedy(fleet: FleetState, group: string, { failures = [] }: Stop): string {
+  const resume = resumeGroupRemedy(group);
+  const isAllowed = (version: string): boolean =>
+    !version.includes('=') &&
+    !fleet.blockedVersions.has(version) &&
+    !fleet.pausedVersions.has(version);
+  const { version } =
+    failures.find((one) => one.version !== undefined && isAllowed(one.version)) ?? {};
+  if (version === undefined) return resume;
+  return `if the update is the cause, run: lockstep reboot pause --os-version ${quoteVersion(version)}; ${resume}`;
+}

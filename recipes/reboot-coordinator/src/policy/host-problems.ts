@@ -1,0 +1,304 @@
+/** Diagnoses a host's problems for the CLI, the console, metrics and webhooks. */
+import { localTimeText } from './calendar/format-time.ts';
+import { removalTimeOf } from './departed-hosts.ts';
+import { type FleetHost, isQuarantined, isUnproven, availabilityOf } from './fleet-host.ts';
+import { type Health, holdsSlot, type Phase, requestOf } from './records/phases.ts';
+import type { AliveRecord, HostRecord, Order } from './records/records.ts';
+import { type GroupPolicy, policyDefaults } from './records/settings.ts';
+import { decodeHealth, decodePhase } from './records/stored-host.ts';
+import { hostWord, quarantineTexts } from './host-text.ts';
+import { refusedMachines, replacementHint } from './steps/duplicate-ids.ts';
+import { cloneAdvice, isActiveClone } from './steps/registration.ts';
+import { needsOperator } from './steps/patch-issues.ts';
+
+/**
+ * A problem with a host, a group or the fleet. Its messages are human-readable and contain no
+ * elapsed times.
+ */
+export interface Problem<Kind extends string = string> {
+  readonly kind: Kind;
+  /** When the problem started, if known. */
+  readonly since?: number | undefined;
+  readonly why: string;
+  /** How to fix the problem, unless `why` already explains that. */
+  readonly cure?: string | undefined;
+  /** False while the problem is routine and expected to resolve without intervention. */
+  readonly needsPerson: boolean;
+}
+
+export type HostProblem = Problem<
+  | 'left'
+  | 'failed'
+  | 'overdue'
+  | 'quarantined'
+  | 'clone'
+  | 'refused'
+  | 'absent'
+  | 'red'
+  | 'starting'
+  | 'old-agent'
+  | 'silent'
+  | 'outdated'
+  | 'no-balancer'
+  | 'cannot-tell'
+  | 'gave-back'
+  | 'long-wait'
+  | 'no-checks'
+>;
+
+/** A host's record, combined with its other keys and its group's policy. */
+export interface HostView extends HostRecord {
+  /** Whether the agent is connected; always true for a host without an agent. */
+  readonly isAlive: boolean;
+  /**
+   * Set until the agent has confirmed that the checks pass. Until then, the host counts as down.
+   */
+  readonly isUnproven?: true | undefined;
+  /** Set if the agent is too old to report failing sources. */
+  readonly hidesFaults?: true | undefined;
+  /** Set if neither the agent nor the group has any checks. */
+  readonly hasNoChecks?: true | undefined;
+  /**
+   * Whether the agent can determine which version the host will boot; undefined if the agent is
+   * disconnected or older than 1.2.
+   */
+  readonly knowsTarget?: boolean | undefined;
+  readonly paused?: Order | undefined;
+  readonly isQuarantined: boolean;
+  /** When the coordinator will remove the host. Set only if the agent was stopped permanently. */
+  readonly removalAt?: number | undefined;
+  /** For a host that is out of rotation, until when that counts as routine work. Added in 1.4. */
+  readonly routineUntil?: number | undefined;
+}
+
+/** Longer than a deploy keeps one host out of rotation, and than most reboots without a slot. */
+export const routineMsMax = 10 * 60_000;
+
+/** A host that is back in rotation still counts as down for the soak period. */
+export function routineUntilOf(
+  { health }: FleetHost,
+  policy: GroupPolicy | undefined,
+): number | undefined {
+  if (health.kind !== 'unhealthy' || health.cause === 'check' || health.since === undefined)
+    return undefined;
+  return health.since + routineMsMax + (policy?.soakMs ?? policyDefaults.soakMs);
+}
+
+export function viewOf(host: FleetHost, policy: GroupPolicy | undefined): HostView {
+  const { record, alive, paused } = host;
+  const removalAt = removalTimeOf(host, policy);
+  const routineUntil = routineUntilOf(host, policy);
+  const added: Omit<HostView, keyof HostRecord> = {
+    isAlive: record.via !== 'agent' || alive !== undefined,
+    ...(isUnproven(host) ? { isUnproven: true } : {}),
+    ...(alive === undefined || alive.tellsFaults === true ? {} : { hidesFaults: true }),
+    ...(alive?.hasChecks === false && !policy?.checks?.length ? { hasNoChecks: true } : {}),
+    ...(alive?.knowsTarget === undefined ? {} : { knowsTarget: alive.knowsTarget }),
+    ...(paused === undefined ? {} : { paused }),
+    isQuarantined: isQuarantined(record, policy?.bootsMax),
+    ...(removalAt === undefined ? {} : { removalAt }),
+    ...(routineUntil === undefined ? {} : { routineUntil }),
+  };
+  // Faster than spreading the record, which matters because the metrics build a view of every host.
+  return Object.assign({}, record, added);
+}
+
+/**
+ * A view has no session, so these stand in for an agent that has finished its soak period and one
+ * that hasn't.
+ */
+const soakedAgent: AliveRecord = { bootId: '', instance: '' };
+const newAgent: AliveRecord = { ...soakedAgent, session: '' };
+
+/** Returns whether the limits count the host as down. */
+export function isDown(host: HostView): boolean {
+  const agent = host.isUnproven ? newAgent : soakedAgent;
+  const use = availabilityOf({
+    record: host,
+    revision: 0,
+    phase: decodePhase(host),
+    health: decodeHealth(host),
+    alive: host.isAlive ? agent : undefined,
+    paused: host.paused,
+    ordered: undefined,
+  });
+  return use === 'lost';
+}
+
+/** Returns what is wrong with a host, the most urgent problem first. */
+export function hostProblems(host: HostView, now: number): readonly HostProblem[] {
+  const departure = departureOf(host);
+  // Other problems no longer matter if the host is about to be removed.
+  if (departure !== undefined) return [departure];
+  const phase = decodePhase(host);
+  return [
+    failureProblemOf(host, phase),
+    quarantineOf(host),
+    ...refusalsOf(host, now),
+    absenceOf(host, phase),
+    healthOf(host, phase, now),
+    reportingProblemOf(host, phase, now),
+    patchProblemOf(host, now),
+    ...delaysOf(phase, now),
+    host.hasNoChecks && noChecks,
+  ].filter((one) => one !== undefined);
+}
+
+/** Returns the first problem of one of these kinds. */
+export function firstOf<One extends Problem>(
+  problems: readonly One[] | undefined,
+  ...kinds: readonly One['kind'][]
+): One | undefined {
+  return problems?.find(({ kind }) => kinds.includes(kind));
+}
+
+/** Returns the problem's description, followed by its remedy. */
+export function problemText({ why, cure }: Problem): string {
+  return cure === undefined ? why : `${why}; ${cure}`;
+}
+
+function departureOf({ leftAt: since, removalAt }: HostView): HostProblem | undefined {
+  if (removalAt === undefined) return undefined;
+  const cure = `the host will be removed at ${localTimeText(removalAt, 'UTC')}`;
+  return { kind: 'left', since, why: 'its agent has stopped', cure, needsPerson: false };
+}
+
+function failureProblemOf(host: HostView, phase: Phase): HostProblem | undefined {
+  if (!('failure' in phase)) return undefined;
+  const kind = phase.kind === 'overdue' ? 'overdue' : 'failed';
+  // Without a slot, the host is in service, but with another version than expected.
+  const cure = holdsSlot(phase) ? slotRemedyOf(host, phase) : undefined;
+  return { kind, since: phase.since, why: phase.failure.reason, cure, needsPerson: true };
+}
+
+const repair = 'fix the host or the check';
+
+function slotRemedyOf(host: HostView, phase: Phase): string {
+  const [{ via, isAlive, unfit }, id] = [host, hostWord(host)];
+  if (via !== 'agent')
+    return `check its console, and only if it cannot be recovered, run: lockstep reboot release ${id} --reason WHY`;
+  // Releasing the slot wouldn't help, because the host counts against the limit for as long as it
+  // is down.
+  if (!isAlive)
+    return `check its console, and only if it cannot be recovered, run: lockstep reboot decommission ${id}`;
+  const isBack = phase.kind === 'overdue' && phase.step === 'verifying' && unfit === undefined;
+  return isBack ? 'it is back up, but its checks must keep passing for the soak period' : repair;
+}
+
+function quarantineOf(host: HostView): HostProblem | undefined {
+  if (!host.isQuarantined) return undefined;
+  return { kind: 'quarantined', since: host.since, ...quarantineTexts(host), needsPerson: true };
+}
+
+function refusalsOf(host: HostView, now: number): HostProblem[] {
+  const { refusedAt, isAlive } = host;
+  if (refusedAt === undefined) return [];
+  const refusal = (since: number, why: string, option?: string): HostProblem => {
+    return {
+      kind: 'refused',
+      since,
+      why,
+      cure: replacementHint(hostWord(host), option),
+      needsPerson: true,
+    };
+  };
+  const machines = refusedMachines(host);
+  if (machines.length === 0)
+    return [refusal(refusedAt, 'another machine with the same ID was rejected')];
+  const clones = machines
+    .filter((machine) => isAlive && isActiveClone(machine, now))
+    .map(({ at: since, clone, bootId }): HostProblem => {
+      const why = `machine ${clone?.name} (boot ${bootId}) has the same ID, so it is neither rebooted nor counted`;
+      const cure = `on that machine, ${cloneAdvice}`;
+      return { kind: 'clone', since, why, cure, needsPerson: true };
+    });
+  // When the host is gone, its clone may be the replacement.
+  const others = machines
+    .filter(({ clone }) => clone === undefined || !isAlive)
+    .map(({ at, why, bootId }) => {
+      const option = machines.length === 1 ? '' : ` --boot-id ${bootId}`;
+      return refusal(at, `another machine (boot ${bootId}) claims to be this host: ${why}`, option);
+    });
+  return [...clones, ...others];
+}
+
+/** A host with a slot is expected to be disconnected or unhealthy until it becomes overdue. */
+function absenceOf(host: HostView, phase: Phase): HostProblem | undefined {
+  if (host.isAlive) return undefined;
+  const why = 'its agent is not responding';
+  if (holdsSlot(phase)) return { kind: 'absent', why, needsPerson: false };
+  const cure = `start the agent, or if the host is gone, run: lockstep reboot decommission ${hostWord(host)}`;
+  return { kind: 'absent', why, cure, needsPerson: true };
+}
+
+function healthOf(host: HostView, phase: Phase, now: number): HostProblem | undefined {
+  const health = decodeHealth(host);
+  if (host.isUnproven) {
+    const cure = 'it will count as up once its checks have passed for the soak period';
+    return { kind: 'starting', why: whyUnverified(host, health), cure, needsPerson: false };
+  }
+  if (health.kind !== 'unhealthy') return undefined;
+  const { cause, since, why } = health;
+  const isRoutine = cause === 'returning' || now < (host.routineUntil ?? 0);
+  const needsPerson = !holdsSlot(phase) && !isRoutine;
+  if (cause !== 'check') return { kind: 'red', since, why, needsPerson };
+  return { kind: 'red', since, why: `a check is failing: ${why}`, cure: repair, needsPerson };
+}
+
+/** A host is `unproven` when it is new, and after an operator has released its slot. */
+function whyUnverified({ isDrained }: HostView, health: Health): string {
+  if (isDrained === true) return 'it is still drained';
+  return health.kind === 'unproven'
+    ? 'it has just entered service'
+    : 'its agent has just connected';
+}
+
+/** The systems that use FleetLock publish an update every two to four weeks. */
+const fleetLockSilenceMs = 60 * 24 * 3_600_000;
+
+/** Returns why the host might need a reboot without reporting it. */
+function reportingProblemOf(host: HostView, phase: Phase, now: number): HostProblem | undefined {
+  if (host.hidesFaults) {
+    const why = 'its agent is too old to report failing sources';
+    return { kind: 'old-agent', why, cure: 'upgrade the agent to 1.1 or later', needsPerson: true };
+  }
+  const { since } = phase;
+  if (host.via !== 'fleetlock' || 'request' in phase || now - since <= fleetLockSilenceMs)
+    return undefined;
+  const why = 'its FleetLock client has not requested a reboot recently';
+  const cure = `check its update service, or if the host is gone, run: lockstep reboot decommission ${hostWord(host)}`;
+  return { kind: 'silent', since, why, cure, needsPerson: true };
+}
+
+function patchProblemOf({ unknownNeed: need }: HostView, now: number): HostProblem | undefined {
+  if (need === undefined) return undefined;
+  const { cause, since, why } = need;
+  const isOutdated = cause === 'outdated' || cause === 'only-balancer';
+  const kind = isOutdated ? 'outdated' : cause === 'no-balancer' ? cause : 'cannot-tell';
+  return { kind, since, why, needsPerson: needsOperator(need, now) };
+}
+
+/** The kinds of problems that an agent reports about its host's need for a reboot. */
+export const doubtKinds: readonly HostProblem['kind'][] = [
+  'outdated',
+  'no-balancer',
+  'cannot-tell',
+];
+
+function delaysOf(phase: Phase, now: number): HostProblem[] {
+  const { at = now, gaveBack } = requestOf(phase) ?? {};
+  const problems: HostProblem[] = [];
+  if (gaveBack !== undefined)
+    problems.push({ kind: 'gave-back', why: gaveBack, needsPerson: !holdsSlot(phase) });
+  if (now - at >= policyDefaults.longWaitMs) {
+    const why = 'it has been waiting too long to reboot';
+    problems.push({ kind: 'long-wait', since: at, why, needsPerson: true });
+  }
+  return problems;
+}
+
+const noChecks: HostProblem = {
+  kind: 'no-checks',
+  why: 'it counts as up whenever its agent is running',
+  needsPerson: false,
+};

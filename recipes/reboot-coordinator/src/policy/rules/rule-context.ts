@@ -1,0 +1,45 @@
+/** The inputs to the rules. */
+
+import type { FleetGroup } from '../fleet-group.ts';
+import type { FleetHost } from '../fleet-host.ts';
+import type { FleetState } from '../fleet-state.ts';
+import type { IgnoredHosts } from '../slot-usage.ts';
+import type { Block } from './wait-reason.ts';
+import type { Circumstances } from './circumstances.ts';
+
+export interface FleetContext extends Circumstances {
+  readonly fleet: FleetState;
+  /** The hosts that do not count against the limits. */
+  readonly ignored?: IgnoredHosts | undefined;
+}
+
+export interface GroupContext extends FleetContext {
+  readonly group: FleetGroup;
+}
+
+export interface ZoneContext extends FleetContext {
+  readonly zone: string | undefined;
+}
+
+/**
+ * For rules that depend only on a host, its group's policy and the blocked versions. The queues
+ * reapply them whenever one of these changes, so that a decision doesn't have to scan every host.
+ */
+export interface HostOnlyContext extends Pick<GroupContext, 'fleet' | 'group' | 'now'> {
+  readonly host: FleetHost;
+}
+
+/** What the canaries have shown about one kind of update. */
+export interface CanaryResult {
+  /** For an unnamed update: requests made by this time have passed. */
+  readonly coversUntil?: number | undefined;
+  /** The packages that have passed. */
+  readonly packages?: ReadonlySet<string> | undefined;
+  /** Why hosts with other updates wait. Undefined if the next of them may become the canary. */
+  readonly block?: Block | undefined;
+}
+
+export interface HostContext extends GroupContext, HostOnlyContext {
+  /** A cache that the hosts of a group share while no record changes. */
+  readonly canaryResults: Map<string, CanaryResult>;
+}

@@ -1,0 +1,93 @@
+import { localTimeText } from '../calendar/format-time.ts';
+import { type Order, orderText } from '../records/records.ts';
+import { waitersText } from '../host-text.ts';
+
+/** The kind of wait reason. Also used as a metric label, so the set must stay small. */
+export type BlockKind =
+  | 'unreadable'
+  | 'clock'
+  | 'no_coordinator'
+  | 'undeclared_group'
+  | 'paused'
+  | 'window_closed'
+  | 'breaker_open'
+  | 'gap'
+  | 'full'
+  | 'zone_full'
+  | 'fleet_full'
+  | 'backend'
+  | 'members'
+  | 'quarantined'
+  | 'version_blocked'
+  | 'canary'
+  | 'condition'
+  | 'absent'
+  | 'red'
+  | 'later'
+  | 'behind'
+  | 'next';
+
+/**
+ * A reason why a slot is not being granted. `until` is when the reason expires or will be
+ * rechecked, if known.
+ */
+export interface Block {
+  readonly kind: BlockKind;
+  readonly message: string;
+  readonly until?: number | undefined;
+  /** Whether the wait lasts until an operator intervenes. Not set for a pause. */
+  readonly isLasting?: true | undefined;
+  /** The blocked version, if that is the reason. Added in 1.4. */
+  readonly version?: string | undefined;
+  /** The ID of the canary that is down, if that is the reason. Added in 1.4. */
+  readonly canary?: string | undefined;
+  /** The end of `message`, if that is a command for which the console has a button. Added in 1.4. */
+  readonly cure?: string | undefined;
+}
+
+export function lastingReason(kind: BlockKind, message: string): Block {
+  return { kind, message, isLasting: true };
+}
+
+export function withRemedy(reason: Block, cure: string): Block {
+  return { ...reason, message: `${reason.message}; ${cure}`, cure };
+}
+
+/** Returns the message without the command that {@link withRemedy} appended. */
+export function withoutCure({ message, cure }: Block): string {
+  return cure === undefined ? message : message.slice(0, -`; ${cure}`.length);
+}
+
+/**
+ * `db-1 has failed on 6.1.0-32, so db-2 and db-3 are waiting`. Other reasons come last, because
+ * they may end with a remedy.
+ */
+export function waitSentence(
+  names: readonly string[],
+  { kind, message, isLasting }: Block,
+): string {
+  const isLimit = kind === 'full' || kind === 'zone_full' || kind === 'fleet_full';
+  const who = waitersText(names);
+  return isLimit && isLasting ? `${message}, so ${who}` : `${who} because ${message}`;
+}
+
+/**
+ * An operator can override these reasons by requesting a reboot outside the maintenance windows.
+ */
+export function isWindowReason({ kind }: Block): boolean {
+  return kind === 'window_closed' || kind === 'clock';
+}
+
+/** @param scope the options of `lockstep reboot resume` that end the pause. */
+export function pausedReason(what: string, order: Order, scope: string, timeZone: string): Block {
+  const { until } = order;
+  const end = until === undefined ? '' : `, until ${localTimeText(until, timeZone)}`;
+  const message = `${what} is paused by ${orderText(order)}${end}`;
+  return withRemedy({ kind: 'paused', message }, `to continue, run lockstep reboot resume ${scope}`);
+}
+
+export const noCoordinator: Block = {
+  kind: 'no_coordinator',
+  message:
+    'no coordinator is running; the agents should elect one within a minute. If they do not, check their logs, start an agent without --no-coordinate, or run "lockstep reboot serve"',
+};

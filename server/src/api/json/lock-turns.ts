@@ -1,0 +1,93 @@
+import {
+  type ParamsOf,
+  prefixEnd,
+  type ResultOf,
+  relationTo,
+  TableError,
+  type TurnNotice,
+  type TurnRule,
+  type TurnState,
+  type WatchTurnParams,
+  type WatchTurnResult,
+  wireFromBytes,
+} from '@lockstep/client/protocol';
+import type { Place, QueuePosition } from '../../core/queue-position.ts';
+import type { Caller } from '../../service/caller.ts';
+import type { Service } from '../../service/service.ts';
+import { WaitingEntries } from '../../service/lock-turns.ts';
+import type { Stamped } from '../../store.ts';
+import { requestKey } from './keys.ts';
+
+/** Protocol [W-43] to [W-46]: the queue entries of one connection that wait for their turn. */
+export class ConnectionTurns {
+  readonly #service: Service;
+  readonly #turns: WaitingEntries;
+  readonly #notify: (notice: TurnNotice) => void;
+
+  constructor(service: Service, notify: (notice: TurnNotice) => void) {
+    this.#service = service;
+    this.#turns = new WaitingEntries(service);
+    this.#notify = notify;
+  }
+
+  /** Runs `watch.turn`. @throws TableError (rejects) */
+  ask(params: WatchTurnParams, caller: Caller): Promise<WatchTurnResult> {
+    return this.#service.count('watch.turn', async () => {
+      const { key, createRevision, turn } = params;
+      const queuePosition = await this.#ask(key, placeOf(key, turn)(createRevision), caller, true);
+      return { header: this.#service.header(queuePosition.stamp), ...stateOf(queuePosition) };
+    });
+  }
+
+  /** Runs `put`, and adds the turn of the new entry to its result. @throws TableError (rejects) */
+  async enter(
+    { key }: ParamsOf<'kv.put'>,
+    turn: TurnRule,
+    caller: Caller,
+    put: () => Promise<ResultOf<'kv.put'>> | ResultOf<'kv.put'>,
+  ): Promise<ResultOf<'kv.put'>> {
+    const placeAt = placeOf(key, turn);
+    const result = await put();
+    try {
+      const queuePosition = await this.#ask(key, placeAt(result.header.revision), caller, false);
+      return Object.assign(result, stateOf(queuePosition));
+    } catch (error) {
+      // The put has run, so the call must not fail. The client learns of the error from `watch.turn`.
+      if (!(error instanceof TableError)) throw error;
+      return result;
+    }
+  }
+
+  close(): void {
+    this.#turns.close();
+  }
+
+  #ask(
+    key: TurnNotice['key'],
+    place: Place,
+    caller: Caller,
+    linearizable: boolean,
+  ): Promise<Stamped<QueuePosition>> {
+    const onWake = (revision: number | undefined): void => this.#notify({ key, revision });
+    return this.#turns.ask({ place, caller, linearizable, onWake });
+  }
+}
+
+/** Checks the params before the create revision is known. @throws TableError `invalid_params`, `request_too_large`. */
+function placeOf(wireKey: TurnNotice['key'], given: TurnRule): (createRevision: number) => Place {
+  const key = requestKey(wireKey, 'key');
+  const prefixes = given.queues.map((prefix) => requestKey(prefix, 'queues', 'params.turn'));
+  const rule = { queues: prefixes, kind: given.kind, clearedBy: given.clearedBy };
+  const queues = prefixes.map((prefix) => ({ key: prefix, rangeEnd: prefixEnd(prefix) }));
+  return (createRevision) => ({
+    key,
+    createRevision,
+    queues,
+    relationTo: (older) => relationTo(rule, older),
+  });
+}
+
+function stateOf({ exists, ahead }: QueuePosition): TurnState {
+  if (ahead !== undefined) return { turn: 'later', ahead: wireFromBytes(ahead) };
+  return { turn: exists ? 'now' : 'never' };
+}

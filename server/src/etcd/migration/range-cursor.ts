@@ -1,0 +1,120 @@
+import type { ByteString } from '@lockstep/client/protocol';
+import type { KeyRange } from '../../core/model.ts';
+import { KV } from '../gen/rpc_pb.ts';
+import { arrayOf, bytesOf } from '../messages/scalars.ts';
+import { GrpcError, grpcCodes } from '../messages/status.ts';
+import type { ClusterClient } from './cluster-client.ts';
+
+export interface Pair {
+  readonly key: ByteString;
+  readonly value: Uint8Array;
+  /** The revision of the last put. */
+  readonly revision: number;
+  /** "0" if the key has no lease. */
+  readonly lease: string;
+}
+
+/** Intended size of a page. The number of pairs per page is adapted to the size of the previous page. */
+const pageBytes = 2 * 1024 * 1024;
+const firstLimit = 64;
+/**
+ * Limits the pairs per page. The server reads a whole page before its size is known: when large values follow
+ * many small values, one page may contain up to this number of large values. On the other hand, etcd iterates
+ * over all remaining keys for each page, so that a range should not have more than about fifty pages.
+ */
+const limitMax = { least: 500, most: 5_000, share: 0.02 };
+
+/** The history was compacted before it was read. */
+export class OvertakenError extends Error {
+  override readonly name = 'OvertakenError';
+}
+
+/** Iterates over the pairs of a range in key order, and holds one page in memory. */
+export class RangeCursor {
+  readonly #side: ClusterClient;
+  readonly #rangeEnd: ByteString;
+  readonly #revision: number;
+  readonly #keysOnly: boolean;
+  #next: ByteString;
+  #page: readonly Pair[] = [];
+  #at = 0;
+  #limit = firstLimit;
+  #limitMax: number | undefined;
+  #isLast = false;
+
+  /** @param revision 0 reads each page at the current revision. */
+  constructor(side: ClusterClient, range: KeyRange, revision: number, keysOnly = false) {
+    this.#side = side;
+    this.#next = range.key;
+    this.#rangeEnd = range.rangeEnd;
+    this.#revision = revision;
+    this.#keysOnly = keysOnly;
+  }
+
+  /** False after the last pair of a page: call {@link load} next. */
+  get isReady(): boolean {
+    return this.#at < this.#page.length || this.#isLast;
+  }
+
+  /** The current pair; undefined at the end of the range. */
+  get pair(): Pair | undefined {
+    return this.#page[this.#at];
+  }
+
+  step(): void {
+    this.#at++;
+  }
+
+  /** Returns the first pair from the current pair on for which `wanted` returns true; undefined at the end. */
+  async next(wanted: (pair: Pair) => boolean): Promise<Pair | undefined> {
+    for (;;) {
+      if (!this.isReady) await this.load();
+      const { pair } = this;
+      if (pair === undefined || wanted(pair)) return pair;
+      this.step();
+    }
+  }
+
+  /** Reads the next page if necessary. @throws OvertakenError if the revision is compacted. */
+  async load(): Promise<void> {
+    while (!this.isReady) await this.#read();
+  }
+
+  async #read(): Promise<void> {
+    const request = {
+      key: arrayOf(this.#next),
+      rangeEnd: arrayOf(this.#rangeEnd),
+      revision: BigInt(this.#revision),
+      limit: BigInt(this.#limit),
+      keysOnly: this.#keysOnly,
+    };
+    try {
+      const { kvs, more, count } = await this.#side.call(KV.method.range, request);
+      let bytes = 0;
+      this.#page = kvs.map(({ key, value, lease, modRevision }) => {
+        bytes += key.length + value.length;
+        return { key: bytesOf(key), value, lease, revision: Number(modRevision) };
+      });
+      this.#at = 0;
+      this.#isLast = !more;
+      const last = this.#page.at(-1);
+      if (last === undefined) this.#isLast = true;
+      else this.#next = `${last.key}\0` as ByteString;
+      const fitting = Math.floor((kvs.length * pageBytes) / Math.max(1, bytes));
+      // Grow slowly: a range may start with small values and continue with large values.
+      this.#limitMax ??= limitOf(Number(count));
+      this.#limit = Math.max(1, Math.min(fitting, 2 * this.#limit, this.#limitMax));
+    } catch (error) {
+      if (!(error instanceof GrpcError)) throw error;
+      if (error.code === grpcCodes.outOfRange) throw new OvertakenError(error.message);
+      if (error.code !== grpcCodes.resourceExhausted || this.#limit === 1) throw error;
+      // The page exceeded the maximum size of a response.
+      this.#limit = Math.max(1, Math.floor(this.#limit / 8));
+    }
+  }
+}
+
+function limitOf(count: number): number {
+  const { least, most, share } = limitMax;
+  return Math.min(Math.max(least, Math.ceil(count * share)), most);
+}

@@ -1,0 +1,253 @@
+import {
+  type ByteString,
+  emptyBytes,
+  limits,
+  noLease,
+  type Once,
+  TableError,
+} from '@lockstep/client/protocol';
+import type {
+  KeyValue,
+  Stamp,
+  Stamped,
+  Store,
+  TxnOperation,
+  TxnOperationReply,
+  TxnReply,
+  TxnRequest,
+} from '../../store.ts';
+import { isDenied } from '../errors.ts';
+import { type ClientRecords, clientTtl } from './client-records.ts';
+import { readAt } from './reconstruct-replies.ts';
+import {
+  clientKey,
+  clientPut,
+  deleteAcknowledged,
+  isNew,
+  encodeSortable,
+  ownerKey,
+  ownerPut,
+  receiptKey,
+} from './receipts.ts';
+import { receiptPrefix } from './user-keys.ts';
+import type { Writer } from './writer.ts';
+
+export type WriteOutcome =
+  | {
+      readonly isFirst: true;
+      readonly results: readonly TxnOperationReply[];
+      readonly stamp: Stamp;
+    }
+  | {
+      readonly isFirst: false;
+      /** The value of the receipt. */
+      readonly receipt: ByteString;
+      /** The revision and term of the first run. */
+      readonly stamp: Stamp;
+    };
+
+interface ClientState {
+  readonly client: KeyValue;
+  readonly receipt: KeyValue | undefined;
+  readonly stamp: Stamp;
+}
+
+const clientIdPattern = /^[1-9]\d{0,18}$/;
+
+/** Registers clients, and uses their sequence numbers to run each write exactly once. */
+export class ExactlyOnceWrites {
+  readonly #store: Pick<Store, 'run'>;
+  readonly #clients: ClientRecords;
+  readonly #writer: Writer | undefined;
+
+  /**
+   * @param store the store of one user, which ignores `once`.
+   * @param writer undefined for a caller without a user, who can write only while authentication is disabled.
+   */
+  constructor(store: Pick<Store, 'run'>, clients: ClientRecords, writer: Writer | undefined) {
+    this.#store = store;
+    this.#clients = clients;
+    this.#writer = writer;
+  }
+
+  async register(): Promise<Stamped<{ readonly clientId: string }>> {
+    const clientId = await this.#grant();
+    try {
+      const stamp = await this.#putClient(clientId);
+      this.#clients.renewed(clientId);
+      return { clientId, stamp };
+    } catch (error) {
+      // Without its key, the lease is unused. If this fails too, the lease expires.
+      this.#store.run('lease.revoke', { id: clientId }).catch(() => {});
+      throw isDenied(error) ? receiptsDenied() : explainNoSpace(error);
+    }
+  }
+
+  async #putClient(clientId: string): Promise<Stamp> {
+    const writer = this.#writer;
+    const client = clientPut(clientId, 1);
+    if (writer === undefined) return (await this.#store.run('kv.put', client)).stamp;
+    const success = [
+      { type: 'put', request: client } as const,
+      ownerPut(clientId, await writer.name()),
+    ];
+    const { stamp } = await this.#store.run('kv.txn', { compares: [], success, failure: [] });
+    this.#clients.setOwner(clientId, writer.token);
+    return stamp;
+  }
+
+  async #grant(): Promise<string> {
+    for (;;) {
+      try {
+        const grant = { id: this.#clients.newId(), ttl: clientTtl };
+        return (await this.#store.run('lease.grant', grant)).id;
+      } catch (error) {
+        if (!(error instanceof TableError && error.code === 'lease_exists')) throw explainNoSpace(error);
+      }
+    }
+  }
+
+  /**
+   * Runs the operations in one transaction, unless the write has run before. One of them must put its receipt. A refused
+   * write leaves no receipt, so that a repeated one can run.
+   * @throws TableError (rejects) `client_expired`, `reply_evicted`, `too_many_requests`, and errors of the operations.
+   */
+  async run(once: Once, operations: readonly TxnOperation[]): Promise<WriteOutcome> {
+    checkOnce(once);
+    const { clientId, ackedBelow } = once;
+    // Add at most one operation to the write, because etcd limits their number.
+    const claim = await this.#claim(clientId);
+    const deletes = this.#clients.takeDeletion(clientId, ackedBelow);
+    const deletion = deletes ? [deleteAcknowledged(once)] : [];
+    if (deletes && claim.length > 0)
+      await this.#txn({ compares: [], success: deletion, failure: [] });
+    const besides = claim.length > 0 ? claim : deletion;
+    const request = {
+      compares: isNew(once),
+      success: [...operations, ...besides],
+      failure: [],
+    };
+    const { succeeded, results, stamp } = await this.#txn(request);
+    if (!succeeded) return this.#earlierOutcome(once);
+    this.#renew(clientId);
+    if (deletes) this.#clients.noteDeletion(once);
+    return { isFirst: true, results, stamp };
+  }
+
+  /**
+   * Checks an idempotent write, which needs no receipt.
+   * @throws TableError (rejects) `client_expired`, `reply_evicted`, `too_many_requests`.
+   */
+  async checkClient(once: Once): Promise<void> {
+    checkOnce(once);
+    await this.#claim(once.clientId);
+    const { client } = await this.#read(once);
+    if (client.value > encodeSortable(once.sequence)) throw new TableError('reply_evicted');
+    this.#renew(once.clientId);
+  }
+
+  /**
+   * Returns the operation that gives the client to this user, if the client has no user yet. Sends a request only before
+   * the first write with a token, because the user of a client never changes.
+   * @throws TableError (rejects) `client_expired` if the client belongs to another user.
+   */
+  async #claim(clientId: string): Promise<readonly TxnOperation[]> {
+    const writer = this.#writer;
+    if (writer === undefined || this.#clients.isOwner(clientId, writer.token)) return [];
+    const name = await writer.name();
+    const success = [rangeOf(ownerKey(clientId))];
+    const { results } = await this.#txn({ compares: [], success, failure: [] });
+    const owner = results[0]?.type === 'range' ? results[0].reply.kvs[0]?.value : undefined;
+    if (owner === undefined) return [ownerPut(clientId, name)];
+    if (owner !== name) throw new TableError('client_expired');
+    this.#clients.setOwner(clientId, writer.token);
+    return [];
+  }
+
+  async #earlierOutcome(once: Once): Promise<WriteOutcome> {
+    const { receipt, stamp } = await this.#read(once);
+    // The client has acknowledged the write.
+    if (receipt === undefined) throw new TableError('reply_evicted');
+    const { value, modRevision: revision } = receipt;
+    return { isFirst: false, receipt: value, stamp: { revision, term: stamp.term } };
+  }
+
+  async #read(once: Once): Promise<ClientState> {
+    const success = [rangeOf(clientKey(once.clientId)), rangeOf(receiptKey(once))];
+    const { results, stamp } = await this.#txn({ compares: [], success, failure: [] });
+    const [client, receipt] = results.map((result) =>
+      result.type === 'range' ? result.reply.kvs[0] : undefined,
+    );
+    if (client === undefined) throw new TableError('client_expired');
+    return { client, receipt, stamp };
+  }
+
+  async #txn(request: TxnRequest): Promise<Stamped<TxnReply>> {
+    try {
+      return await this.#store.run('kv.txn', request);
+    } catch (error) {
+      if (isDenied(error) && !(await this.#mayUseReceipts())) throw receiptsDenied();
+      throw explainNoSpace(error);
+    }
+  }
+
+  /** Sends a transaction that needs permission for the receipts, but never writes. */
+  async #mayUseReceipts(): Promise<boolean> {
+    const put = clientPut('0', 0);
+    const request: TxnRequest = {
+      compares: [
+        {
+          key: put.key,
+          rangeEnd: emptyBytes,
+          target: 'version',
+          operator: '<',
+          operand: 0,
+        },
+      ],
+      success: [{ type: 'put', request: { ...put, lease: noLease } }],
+      failure: [],
+    };
+    try {
+      await this.#store.run('kv.txn', request);
+      return true;
+    } catch (error) {
+      return !isDenied(error);
+    }
+  }
+
+  #renew(clientId: string): void {
+    if (!this.#clients.takeRenewal(clientId)) return;
+    this.#store
+      .run('lease.keepAlive', { id: clientId })
+      .catch(() => this.#clients.forget(clientId));
+  }
+}
+
+function checkOnce({ clientId, sequence, ackedBelow }: Once): void {
+  if (!clientIdPattern.test(clientId)) throw new TableError('client_expired');
+  // Receipts below `ackedBelow` may be deleted, so at most this many are kept for a client.
+  if (sequence - Math.max(1, ackedBelow) < limits.onceRepliesMax) return;
+  throw new TableError('too_many_requests');
+}
+
+function rangeOf(key: ByteString): TxnOperation {
+  return { type: 'range', request: readAt({ key, rangeEnd: emptyBytes }, 0) };
+}
+
+function receiptsDenied(): TableError {
+  return new TableError(
+    'permission_denied',
+    'etcdserver: permission denied; the user needs a role with "readwrite" permission on the key ' +
+      `prefix "${receiptPrefix.replace('\xff', '\\xff')}", where the gateway records completed writes`,
+  );
+}
+
+/** When etcd is out of space, it accepts deletes and compactions, but not their receipts. */
+function explainNoSpace(error: unknown): unknown {
+  if (!(error instanceof TableError) || error.code !== 'no_space') return error;
+  return new TableError(
+    'no_space',
+    `${error.message}; the gateway cannot record any writes, including deletes and ` +
+      'compactions. Free up space using lockstep, etcdctl, or a client with "exactlyOnce: false"',
+  );
+}

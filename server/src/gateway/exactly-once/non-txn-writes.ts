@@ -1,0 +1,151 @@
+import { createHash } from 'node:crypto';
+import {
+  type ByteString,
+  type ErrorCode,
+  emptyBytes,
+  type LeaseId,
+  noLease,
+  type Once,
+  TableError,
+} from '@lockstep/client/protocol';
+import { deleteRangeMessage } from '../../core/messages/requests.ts';
+import type {
+  CompactRequest,
+  LeaseGrantReply,
+  LeaseGrantRequest,
+  LeaseRequest,
+  RangeReply,
+  Stamp,
+  Stamped,
+  Store,
+} from '../../store.ts';
+import { readAt } from './reconstruct-replies.ts';
+import { probeLease } from './lease-probe.ts';
+import type { ExactlyOnceWrites, WriteOutcome } from './exactly-once-writes.ts';
+import { putOf, receiptKey, receiptPut } from './receipts.ts';
+
+/**
+ * Runs the exactly-once writes that cannot be part of an etcd transaction. The receipt is written
+ * first to record the intent, so a retry that finds the work already done reports success.
+ */
+export class NonTxnWrites {
+  readonly #store: Pick<Store, 'run'>;
+  readonly #writes: ExactlyOnceWrites;
+
+  constructor(store: Pick<Store, 'run'>, writes: ExactlyOnceWrites) {
+    this.#store = store;
+    this.#writes = writes;
+  }
+
+  async compact(request: CompactRequest, once: Once): Promise<Stamped<object>> {
+    const { isFirst, stamp } = await this.#writes.run(once, [receiptPut(once)]);
+    try {
+      return await this.#store.run('kv.compact', request);
+    } catch (error) {
+      if (!isFirst && hasCode(error, 'compacted')) return { stamp };
+      if (isFirst && hasCode(error, 'compacted')) await this.#deleteReceipt(once);
+      throw error;
+    }
+  }
+
+  async revoke({ id }: LeaseRequest, once: Once): Promise<Stamped<object>> {
+    // The marker can only be written if the lease exists, and is deleted with it. A later lease may have the same id.
+    const marker = `${receiptKey(once)}/lease` as ByteString;
+    const intent = [
+      receiptPut(once),
+      { type: 'put', request: putOf(marker, emptyBytes, id) },
+    ] as const;
+    const { isFirst } = await this.#writes.run(once, intent);
+    if (!isFirst) {
+      const { count, stamp } = await this.#read(marker);
+      if (count === 0) return { stamp };
+    }
+    try {
+      return await this.#store.run('lease.revoke', { id });
+    } catch (error) {
+      if (!hasCode(error, 'lease_not_found')) throw error;
+      // The lease has ended since. The reply needs a revision at which its keys are deleted.
+      const { stamp } = await this.#read(marker);
+      return { stamp };
+    }
+  }
+
+  #read(key: ByteString): Promise<Stamped<RangeReply>> {
+    const range = readAt({ key, rangeEnd: emptyBytes }, 0);
+    return this.#store.run('kv.range', range);
+  }
+
+  grant(request: LeaseGrantRequest, once: Once): Promise<Stamped<LeaseGrantReply>> {
+    return request.id === noLease
+      ? this.#grantDerived(request, once)
+      : this.#grantChosen(request, once);
+  }
+
+  /** Derives the id from the write, so that a repeated write finds its own lease and needs no receipt. */
+  async #grantDerived(request: LeaseGrantRequest, once: Once): Promise<Stamped<LeaseGrantReply>> {
+    await this.#writes.checkClient(once);
+    return this.#grantOrRenew({ ...request, id: derivedLeaseId(once) });
+  }
+
+  async #grantChosen(request: LeaseGrantRequest, once: Once): Promise<Stamped<LeaseGrantReply>> {
+    const { id } = request;
+    const { receipt, stamp } = await this.#grantReceipt(id, once);
+    if (receipt === takenValue) throw new TableError('lease_exists');
+    if (receipt !== intendedValue) return { id, ttl: Number(receipt), stamp };
+    const reply = await this.#grantOrRenew(request);
+    const granted = putOf(receiptKey(once), String(reply.ttl) as ByteString, once.clientId);
+    // Without this receipt, a repeated write grants the lease again if it has ended.
+    await this.#store.run('kv.put', granted).catch(() => {});
+    return reply;
+  }
+
+  /** The receipt records whether the id was taken before the first attempt. */
+  async #grantReceipt(
+    id: LeaseId,
+    once: Once,
+  ): Promise<{ readonly receipt: ByteString; readonly stamp: Stamp }> {
+    const value = (await probeLease(this.#store, id)) === 'missing' ? intendedValue : takenValue;
+    return receiptOf(await this.#writes.run(once, [receiptPut(once, value)]), value);
+  }
+
+  /** Grants a lease that can already exist only if an earlier attempt of this write granted it. */
+  async #grantOrRenew(request: LeaseGrantRequest): Promise<Stamped<LeaseGrantReply>> {
+    const { id } = request;
+    try {
+      return await this.#store.run('lease.grant', request);
+    } catch (error) {
+      if (!hasCode(error, 'lease_exists')) throw error;
+      const { ttl, stamp } = await this.#store.run('lease.keepAlive', { id });
+      if (ttl === 0) return this.#store.run('lease.grant', request);
+      // A store never grants less than requested, so this is the lease of another client.
+      if (ttl < request.ttl) throw error;
+      return { id, ttl, stamp };
+    }
+  }
+
+  async #deleteReceipt(once: Once): Promise<void> {
+    const receipt = deleteRangeMessage.of({ key: receiptKey(once) });
+    await this.#store.run('kv.deleteRange', receipt);
+  }
+}
+
+/** Receipt values for a lease grant. Once the lease is granted, the receipt holds its TTL. */
+const takenValue = 'taken' as ByteString;
+const intendedValue = emptyBytes;
+
+function receiptOf(outcome: WriteOutcome, written: ByteString) {
+  return { receipt: outcome.isFirst ? written : outcome.receipt, stamp: outcome.stamp };
+}
+
+/**
+ * Returns a positive 64-bit number. The chance of a collision among a million leases is about
+ * 10^-7.
+ */
+export function derivedLeaseId({ clientId, sequence }: Once): LeaseId {
+  const hash = createHash('sha256').update(`${clientId}/${sequence}`).digest();
+  return String(BigInt.asUintN(63, hash.readBigUInt64BE()) || 1n);
+}
+
+function hasCode(error: unknown, code: ErrorCode): boolean {
+  return error instanceof TableError && error.code === code;
+}

@@ -1,0 +1,117 @@
+import { emptyBytes, TableError } from '@lockstep/client/protocol';
+import type { KeyRange } from '../../core/model.ts';
+import type { UpstreamUser } from '../../service/caller.ts';
+import { withoutPassword } from '../reauthenticate.ts';
+import type { GatewayWatch } from './gateway-watch.ts';
+import type { Topic } from './topic.ts';
+
+/** Limit of the checks that run at the same time. Each costs the cluster a request that reads nothing. */
+const runningMax = 32;
+/** The response for any key tells whether a token is valid. */
+const anyKey: KeyRange = { key: '\0' as KeyRange['key'], rangeEnd: emptyBytes };
+
+type CheckResult = 'permitted' | 'denied' | 'token refused';
+
+/** Rejects if the user may not read the ranges. */
+export type AuthoriseRanges = (
+  user: UpstreamUser | undefined,
+  ranges: readonly KeyRange[],
+) => Promise<void>;
+
+/**
+ * Ends the watches whose token the cluster refuses, and those whose user may no longer read their ranges. etcd itself
+ * checks both only when a watch is created.
+ */
+export class PermissionChecks {
+  readonly #authorise: AuthoriseRanges;
+  readonly #refused = new Set<Topic>();
+  #isChecking = false;
+
+  constructor(authorise: AuthoriseRanges) {
+    this.#authorise = authorise;
+  }
+
+  /** Checks all topics, unless the previous check of all still runs. */
+  async checkAll(topics: Iterable<Topic>): Promise<void> {
+    if (this.#isChecking) return;
+    this.#isChecking = true;
+    await this.#check([...topics]);
+    this.#isChecking = false;
+  }
+
+  /** Must be called when the cluster has refused the upstream watch of a topic. */
+  async refused(topic: Topic): Promise<void> {
+    if (this.#refused.has(topic)) return;
+    this.#refused.add(topic);
+    const result = await this.#checkAccess(topic.user, topic.ranges);
+    if (result === 'token refused') await this.#check([topic]);
+    if (result === 'denied') topic.endAll('permission_denied');
+    this.#refused.delete(topic);
+  }
+
+  /**
+   * Sends one request for each token and one for each topic, because the watches of a topic belong to one user. The
+   * requests also keep simple tokens of etcd valid.
+   */
+  async #check(topics: readonly Topic[]): Promise<void> {
+    const byToken = new Map<string | undefined, GatewayWatch[]>();
+    for (const { watches } of topics) {
+      for (const watch of watches) {
+        const others = byToken.get(watch.user?.token);
+        if (others === undefined) byToken.set(watch.user?.token, [watch]);
+        else others.push(watch);
+      }
+    }
+    await forEach(byToken.values(), async (watches) => {
+      const user = watches[0]?.user;
+      const result = await this.#checkAccess(user && withoutPassword(user), [anyKey]);
+      if (result !== 'token refused') return;
+      for (const watch of watches) {
+        const hasPassword = watch.user?.logInAgain !== undefined;
+        const isRefused =
+          !hasPassword || (await this.#checkAccess(watch.user, [anyKey])) === 'token refused';
+        if (isRefused) endWithToken(watch);
+      }
+    });
+    await forEach(topics, async (topic) => {
+      if (!topic.takeLatestToken()) return;
+      const result = await this.#checkAccess(topic.user, topic.ranges);
+      if (result === 'denied') topic.endAll('permission_denied');
+    });
+  }
+
+  /** Without an answer of the cluster, watches continue until the next check. */
+  async #checkAccess(
+    user: UpstreamUser | undefined,
+    ranges: readonly KeyRange[],
+  ): Promise<CheckResult | undefined> {
+    try {
+      await this.#authorise(user, ranges);
+      return 'permitted';
+    } catch (error) {
+      const code = error instanceof TableError ? error.code : undefined;
+      if (code === 'permission_denied') return 'denied';
+      // The second code is for watches without a user, after authentication was enabled.
+      const isToken = code === 'invalid_auth_token' || code === 'user_name_empty';
+      return isToken ? 'token refused' : undefined;
+    }
+  }
+}
+
+function endWithToken(watch: GatewayWatch): void {
+  const resumeRevision = watch.position;
+  const reason = 'permission_denied';
+  watch.owner.end(watch, { reason, needsLogin: true, resumeRevision, compactRevision: undefined });
+}
+
+/** Runs `work`, which must not reject, for {@link runningMax} items at a time. */
+async function forEach<Item>(
+  items: Iterable<Item>,
+  work: (item: Item) => Promise<void>,
+): Promise<void> {
+  const left = items[Symbol.iterator]();
+  const worker = async (): Promise<void> => {
+    for (let next = left.next(); next.done !== true; next = left.next()) await work(next.value);
+  };
+  await Promise.all(Array.from({ length: runningMax }, worker));
+}

@@ -1,0 +1,106 @@
+import type { Cancel } from '../../ports.ts';
+import { ReplaceMemberError } from '../../storage/errors.ts';
+import type { Presence } from '../peers/frame.ts';
+import { probesMax, probePresence, type SurveyPorts } from './peer-survey.ts';
+
+const probeIntervalMs = 2_000;
+/** A foreign peer is forgotten after this long without a rejected link to or from it. */
+const forgetMs = 10_000;
+
+interface Host {
+  presence(): Presence;
+  fail(error: Error): void;
+}
+
+interface ForeignPeer {
+  readonly askedAtMs: number;
+  readonly cancel: Cancel;
+  answer: Presence | undefined;
+}
+
+/**
+ * Tracks processes outside this cluster that dial this member or answer at another member's
+ * address. A member with data only reports them.
+ */
+export class ForeignPeers {
+  readonly #ports: SurveyPorts;
+  readonly #host: Host;
+  readonly #byAddress = new Map<string, ForeignPeer>();
+
+  constructor(ports: SurveyPorts, host: Host) {
+    this.#ports = ports;
+    this.#host = host;
+  }
+
+  /** Called for each link that was rejected because of an ID mismatch. */
+  probe(address: string): void {
+    this.#forgetSilent();
+    const askedAtMs = this.#ports.clock.monotonicMs();
+    const known = this.#byAddress.get(address);
+    if (known === undefined && this.#byAddress.size >= probesMax) return;
+    if (known !== undefined && askedAtMs - known.askedAtMs < probeIntervalMs) return;
+    known?.cancel();
+    const self = (): Presence => this.#host.presence();
+    const cancel = probePresence(this.#ports, address, self, (answer) => {
+      peer.answer = answer;
+      if (answer !== undefined) this.#exitIfExpected(answer);
+    });
+    const peer: ForeignPeer = { askedAtMs, cancel, answer: known?.answer };
+    this.#byAddress.set(address, peer);
+  }
+
+  /** This is how an empty member finds its cluster when all the peers in its settings are gone. */
+  #exitIfExpected(other: Presence): void {
+    const self = this.#host.presence();
+    if (self.stage !== 'empty' || !expectsMemberAt(other, self.address)) return;
+    const sentence = `${describeMember(other)} belongs to a cluster that is waiting for this member; restart this member to join it`;
+    this.#host.fail(new ReplaceMemberError(sentence));
+  }
+
+  /** Returns the foreign peers that have a leader, and so accept writes that this cluster lacks. */
+  inOtherClusters(): Presence[] {
+    this.#forgetSilent();
+    return [...this.#byAddress.values()].flatMap(({ answer }) =>
+      answer?.stage === 'led' && isOtherStore(answer, this.#host.presence()) ? answer : [],
+    );
+  }
+
+  addresses(): string[] {
+    return [...this.#byAddress.keys()];
+  }
+
+  problems(): string[] {
+    return this.inOtherClusters().map(
+      (other) =>
+        `split brain: ${describeMember(other)} is serving a separate cluster; decide which cluster to keep and stop the members of the other`,
+    );
+  }
+
+  #forgetSilent(): void {
+    for (const [address, { askedAtMs }] of this.#byAddress) {
+      if (this.#ports.clock.monotonicMs() - askedAtMs > forgetMs) this.#byAddress.delete(address);
+    }
+  }
+
+  close(): void {
+    for (const { cancel } of this.#byAddress.values()) cancel();
+  }
+}
+
+/**
+ * A founding member that lost its disk derives the same cluster ID again, but a different history
+ * ID.
+ */
+function isOtherStore(one: Presence, other: Presence): boolean {
+  if (one.clusterId !== other.clusterId) return true;
+  return one.historyId !== '' && other.historyId !== '' && one.historyId !== other.historyId;
+}
+
+/** Returns true if `other`'s cluster has a leader and is waiting for a new member at `address`. */
+export function expectsMemberAt(other: Presence, address: string): boolean {
+  return other.stage === 'led' && other.awaited.includes(address);
+}
+
+export function describeMember({ name, address }: Pick<Presence, 'name' | 'address'>): string {
+  return `${name === '' ? 'the member' : `member ${name}`} at ${address}`;
+}

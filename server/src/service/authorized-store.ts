@@ -1,0 +1,130 @@
+import { TableError } from '@lockstep/client/protocol';
+import type {
+  AuthInfo,
+  AuthView,
+  ReadOptions,
+  ReplyOf,
+  RequestOf,
+  RunOptions,
+  SnapshotStream,
+  Stamped,
+  Store,
+  StoreMethod,
+} from '../store.ts';
+import { type AccessRule, rules, attemptsMax } from './access-rules.ts';
+import type { UserSecrets } from './auth/authenticator.ts';
+import { type Caller, requireAdministrator } from './caller.ts';
+import type { AccessControl } from './caller-permissions.ts';
+import type { RequestLimits } from './request-validation.ts';
+import { type ValidatedWrites, needsCheck } from './schemas/validated-writes.ts';
+import type { CallerStore } from './service.ts';
+
+export interface AuthorisedStoreSetup {
+  readonly store: Store;
+  readonly access: AccessControl;
+  readonly secrets: UserSecrets;
+  readonly validatedWrites: ValidatedWrites;
+  readonly limits: RequestLimits;
+}
+
+/** Checks the permissions of one caller before it calls the store of a member. */
+export class AuthorisedStore implements CallerStore {
+  readonly #setup: AuthorisedStoreSetup;
+  readonly #store: Store;
+  readonly #caller: Caller;
+
+  constructor(setup: AuthorisedStoreSetup, caller: Caller) {
+    this.#setup = setup;
+    this.#store = setup.store;
+    this.#caller = caller;
+  }
+
+  /**
+   * Runs a request of the caller by the rule of its method.
+   * @throws TableError (rejects) if the request is refused.
+   */
+  async run<Name extends StoreMethod>(
+    name: Name,
+    request: RequestOf<Name>,
+    options: RunOptions = {},
+  ): Promise<Stamped<ReplyOf<Name>>> {
+    const { access, secrets } = this.#setup;
+    const rule: AccessRule<Name> = rules[name];
+    let caller = this.#caller;
+    let prepared = request;
+    if (rule.kind === 'confirmed') await this.#confirmAdministrator();
+    rule.check?.(request, this.#setup.limits);
+    const kind = typeof rule.kind === 'function' ? rule.kind(request) : rule.kind;
+    if (rule.prepare !== undefined) {
+      rule.authorise(caller, request, this.#store);
+      prepared = await rule.prepare(request, secrets);
+    }
+    for (let triesLeft = attemptsMax; ; triesLeft--) {
+      const view = this.#store.auth();
+      rule.authorise(caller, prepared, this.#store);
+      try {
+        const reply = await this.#store.run(name, prepared, withAuthInfo(options, caller.authInfo));
+        rule.authoriseReply?.(access.withCurrentRights(caller), reply, prepared);
+        return reply;
+      } catch (error) {
+        if (needsCheck(error) && options.checkedRevision === undefined) {
+          return this.#runChecked(name, request, options);
+        }
+        const isOld = error instanceof TableError && error.code === 'auth_revision_old';
+        if (!isOld || triesLeft <= 1) throw error;
+        caller = access.withCurrentRights(caller);
+      } finally {
+        // Even a read's error may reveal something about the data.
+        if (kind === 'read') this.#authoriseAgain(view, rule.authorise, prepared);
+      }
+    }
+  }
+
+  #runChecked<Name extends StoreMethod>(
+    name: Name,
+    request: RequestOf<Name>,
+    options: RunOptions,
+  ): Promise<Stamped<ReplyOf<Name>>> {
+    return this.#setup.validatedWrites.run(name, request, this.#caller, (checkedRevision) =>
+      this.run(name, request, { ...options, checkedRevision }),
+    );
+  }
+
+  /** See {@link Store.snapshot}. */
+  async snapshot(options: ReadOptions, format?: 'etcd'): Promise<SnapshotStream> {
+    const view = this.#store.auth();
+    requireAdministrator(this.#caller);
+    const stream = await this.#store.snapshot(options, format);
+    try {
+      this.#authoriseAgain(view, requireAdministrator, undefined);
+      return stream;
+    } catch (error) {
+      stream.close();
+      throw error;
+    }
+  }
+
+  /** Authorises an administrator by the current permissions, and again when this member has applied all earlier changes. */
+  async #confirmAdministrator(): Promise<void> {
+    const view = this.#store.auth();
+    requireAdministrator(this.#caller);
+    await this.#store.confirmLeadership();
+    this.#authoriseAgain(view, requireAdministrator, undefined);
+  }
+
+  /** Authorises a request again if permissions have changed since `view`. */
+  #authoriseAgain<Request>(
+    view: AuthView,
+    authorise: (caller: Caller, request: Request, store: Store) => void,
+    request: Request,
+  ): void {
+    if (this.#store.auth() === view) return;
+    authorise(this.#setup.access.withCurrentRights(this.#caller), request, this.#store);
+  }
+}
+
+function withAuthInfo(options: RunOptions, authInfo: AuthInfo | undefined): RunOptions {
+  if (authInfo === undefined) return options;
+  const { once, serializable, minRevision, checkedRevision } = options;
+  return { once, serializable, minRevision, checkedRevision, authInfo };
+}

@@ -1,0 +1,124 @@
+import { type ByteString, emptyBytes } from '@lockstep/client/protocol';
+import { watchMessage } from '../core/messages/requests.ts';
+import { isTombstone } from '../core/model.ts';
+import type { Place, QueuePosition } from '../core/queue-position.ts';
+import type { Stamped, WatchBatch, WatchSink } from '../store.ts';
+import type { Caller } from './caller.ts';
+import type { Service } from './service.ts';
+import type { Watches } from './watches.ts';
+
+/** @param revision at which the entry had its turn; undefined if the caller has to ask again. */
+export type WakeCallback = (revision: number | undefined) => void;
+
+export interface TurnRequest {
+  readonly place: Place;
+  readonly caller: Caller;
+  /** True if the entry may have been created at another member. */
+  readonly linearizable: boolean;
+  readonly onWake: WakeCallback;
+}
+
+interface Waiter extends Pick<TurnRequest, 'place' | 'caller' | 'onWake'> {
+  readonly isOnly: boolean;
+}
+
+const resolved = Promise.resolve();
+
+/**
+ * The queue entries of one connection that wait for their turn. Each follows only the entry directly ahead, so that a release
+ * wakes one of them. Whatever else happens, such as a lost leader or a revoked permission, makes the caller ask again, and
+ * that call reports the error.
+ */
+export class WaitingEntries {
+  readonly #service: Service;
+  readonly #staysWithoutLeader: boolean;
+  /** By watch id. */
+  readonly #waiters = new Map<number, Waiter>();
+  #watches: Watches | undefined;
+  #lastId = 0;
+  #isClosed = false;
+
+  constructor(service: Service, options: Pick<WatchSink, 'staysWithoutLeader'> = {}) {
+    this.#service = service;
+    this.#staysWithoutLeader = options.staysWithoutLeader ?? false;
+  }
+
+  /**
+   * Returns an entry's queue position. If another entry is ahead, calls `onWake` once, unless
+   * {@link close} is called first.
+   * @throws TableError (rejects) any read or watch error.
+   */
+  async ask({ place, caller, linearizable, onWake }: TurnRequest): Promise<Stamped<QueuePosition>> {
+    const queuePosition = await this.#service.queuePosition(place, caller, linearizable);
+    const { ahead, isOnly, stamp } = queuePosition;
+    if (ahead === undefined || this.#isClosed) return queuePosition;
+    const ranges = [ahead, place.key].map((key: ByteString) => ({ key, rangeEnd: emptyBytes }));
+    const request = watchMessage.of({ startRevision: stamp.revision + 1 }, { ranges });
+    const watches = this.#openWatches();
+    const longLived = this.#service.longLivedCaller(caller);
+    const prepared = watches.prepare(request, longLived);
+    if (prepared !== undefined) await prepared;
+    if (this.#isClosed) return queuePosition;
+    const id = ++this.#lastId;
+    const wait = { place, caller: longLived, onWake, isOnly };
+    watches.create(id, request, longLived, () => this.#waiters.set(id, wait));
+    return queuePosition;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#waiters.clear();
+    this.#watches?.close();
+  }
+
+  #openWatches(): Watches {
+    this.#watches ??= this.#service.openWatches({
+      staysWithoutLeader: this.#staysWithoutLeader,
+      ready: () => true,
+      events: (ids, batch) => {
+        for (const id of ids) this.#changed(id, batch);
+      },
+      progress: () => {},
+      ended: (id) => this.#take(id)?.onWake(undefined),
+    });
+    return this.#watches;
+  }
+
+  #changed(id: number, { revision, events, more }: WatchBatch): void {
+    const wait = this.#waiters.get(id);
+    if (wait === undefined) return;
+    const { place, onWake } = wait;
+    let [isCleared, isGone] = [false, false];
+    for (const { kv } of events) {
+      if (kv.key === place.key) isGone ||= isTombstone(kv);
+      else isCleared ||= isTombstone(kv) || place.relationTo(kv) !== 'blocks';
+    }
+    if (!isCleared && !isGone) return;
+    this.#take(id);
+    // The rest of the revision may delete the entry itself.
+    const hasTurn = !isGone && wait.isOnly && !more;
+    if (hasTurn) onWake(revision);
+    // A sink must not call the store.
+    void resolved.then(() => {
+      this.#watches?.cancel(id);
+      if (!hasTurn) void this.#recheck(wait);
+    });
+  }
+
+  async #recheck({ place, caller, onWake }: Waiter): Promise<void> {
+    let revision: number | undefined;
+    try {
+      const { exists, ahead, stamp } = await this.#service.queuePosition(place, caller, false);
+      if (exists && ahead === undefined) revision = stamp.revision;
+    } catch {
+      // The caller learns of the error when it asks again.
+    }
+    if (!this.#isClosed) onWake(revision);
+  }
+
+  #take(id: number): Waiter | undefined {
+    const wait = this.#waiters.get(id);
+    this.#waiters.delete(id);
+    return wait;
+  }
+}

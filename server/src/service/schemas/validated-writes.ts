@@ -1,0 +1,137 @@
+import { type ByteString, bytesFromText, limits, TableError } from '@lockstep/client/protocol';
+import { rangeMessage } from '../../core/messages/requests.ts';
+import {
+  allOperations,
+  schemaPrefixOf,
+  folderRange,
+  prefixesToCheck,
+  schemaKeys,
+  canHaveSchema,
+} from '../../core/schema-keys.ts';
+import type { RequestOf, Store, StoreMethod, TxnOperation } from '../../store.ts';
+import type { Caller } from '../caller.ts';
+import { previewWrite } from './write-preview.ts';
+import { type AsyncSchemaValidator, checkJob, type SchemaJob } from './schema-job.ts';
+
+/** Writes that may await validation per member. A folder's first write gets a higher limit. */
+const waitingMax = 1_000;
+/** A write that has waited longer is refused, because its client may have given up. */
+const waitMsMax = 3_000;
+/** The same deadline for a write that has already been validated. */
+const checkedMsMax = 10_000;
+/** Limit of attempts while other members write the same keys. */
+const attemptsMax = 16;
+
+const writeTypes: { readonly [Name in StoreMethod]?: TxnOperation['type'] } = {
+  'kv.put': 'put',
+  'kv.deleteRange': 'deleteRange',
+  'kv.txn': 'txn',
+};
+
+export function needsCheck(error: unknown): boolean {
+  return error instanceof TableError && error.code === 'schema_check_old';
+}
+
+/**
+ * Runs writes that the state machine rejected because they need schema validation. This way other
+ * writes pay nothing, and a member that has not yet applied a new schema cannot skip it.
+ */
+export class ValidatedWrites {
+  readonly #store: Store;
+  readonly #monotonicMs: () => number;
+  #validator: AsyncSchemaValidator | undefined;
+  /**
+   * The last write to each outermost folder. Writes run serially, because each would make the
+   * others' validation stale.
+   */
+  readonly #last = new Map<string, Promise<unknown>>();
+  /** Writes find their folders one after the other, so that they stay in order. */
+  #lastLookup: Promise<unknown> = Promise.resolve();
+  #waiting = 0;
+
+  /** @param validator by default, checks block this thread, which suits a virtual clock. */
+  constructor(
+    store: Store,
+    monotonicMs: () => number,
+    validator: AsyncSchemaValidator | undefined,
+  ) {
+    this.#store = store;
+    this.#monotonicMs = monotonicMs;
+    this.#validator = validator;
+  }
+
+  /**
+   * Checks a write against the present keys, and proposes it with their revision.
+   * @throws TableError (rejects) `schema_violation`, and the errors of `propose`.
+   */
+  async run<Name extends StoreMethod, Reply>(
+    name: Name,
+    request: RequestOf<Name>,
+    caller: Caller,
+    propose: (checkedRevision: number) => Promise<Reply>,
+  ): Promise<Reply> {
+    // Only these methods are refused with `schema_check_old`.
+    const write = { type: writeTypes[name], request } as TxnOperation;
+    const sinceMs = this.#monotonicMs();
+    const refuseAfter = (msMax: number): void => {
+      if (this.#monotonicMs() - sinceMs <= msMax) return;
+      throw new TableError('too_many_requests', 'schema validation is currently taking too long');
+    };
+    const lookup = this.#lastLookup.then(() => outermostFolder(this.#store, write));
+    this.#lastLookup = lookup.catch(() => {});
+    const folder = await lookup;
+    const capacity = waitingMax + (this.#last.has(folder) ? 0 : limits.schemasMax);
+    if (this.#waiting >= capacity) throw new TableError('too_many_requests');
+    this.#waiting++;
+    const done = (this.#last.get(folder) ?? Promise.resolve()).then(() => {
+      refuseAfter(waitMsMax);
+      return this.#runNow(write, caller, (revision) => {
+        refuseAfter(checkedMsMax);
+        return propose(revision);
+      });
+    });
+    const over = (): void => {
+      this.#waiting--;
+      if (this.#last.get(folder) === last) this.#last.delete(folder);
+    };
+    const last = done.then(over, over);
+    this.#last.set(folder, last);
+    return done;
+  }
+
+  async #runNow<Reply>(
+    write: TxnOperation,
+    caller: Caller,
+    propose: (checkedRevision: number) => Promise<Reply>,
+  ): Promise<Reply> {
+    this.#validator ??= new (await import('./schema-validator.ts')).SchemaValidator();
+    for (let triesLeft = attemptsMax; ; triesLeft--) {
+      const { revision, folders } = await previewWrite(this.#store, write);
+      for await (const job of folders) await checkJob(this.#validator, job, visibleTo(caller, job));
+      try {
+        return await propose(revision);
+      } catch (error) {
+        if (!needsCheck(error) || triesLeft <= 1) throw error;
+      }
+    }
+  }
+}
+
+/** Returns the first of the outermost prefixes whose schemas the write may have to match. */
+async function outermostFolder(store: Store, write: TxnOperation): Promise<string> {
+  const request = rangeMessage.of({ ...schemaKeys, keysOnly: true });
+  const { kvs } = await store.run('kv.range', request, { serializable: true });
+  const described = kvs.map(({ key }) => schemaPrefixOf(key) ?? '').filter(canHaveSchema);
+  const operations = write.type === 'txn' ? [...allOperations(write.request)] : [write];
+  return [...prefixesToCheck(operations, described)].sort()[0] ?? '';
+}
+
+/** Errors may mention only keys that the caller may read or is writing. */
+function visibleTo({ permits }: Caller, { written }: SchemaJob): (subject: string) => boolean {
+  return (subject) => {
+    const key = bytesFromText(subject) as ByteString;
+    if (permits === undefined || written.get(key) !== undefined) return true;
+    const range = key.endsWith('/') ? folderRange(key) : { key, rangeEnd: '' as ByteString };
+    return permits({ action: 'read', range });
+  };
+}
