@@ -102,7 +102,7 @@ async function compiledModulesIn(copy) {
 async function shorten(copy) {
   for (const file of await compiledModulesIn(copy)) await rewrite(file, {});
   const commonJs = join(copy, 'dist/cjs');
-  // Stack traces show the names, and other copies of the package recognise errors by them.
+  // Stack traces show the names, and other copies of the package recognize errors by them.
   const minified = { format: 'cjs', minify: true, keepNames: true, lineLimit: 120 };
   for (const name of await readdir(commonJs, { recursive: true })) {
     if (name.endsWith('.js')) await rewrite(join(commonJs, name), minified);

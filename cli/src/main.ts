@@ -1,13 +1,10 @@
 import { basename } from 'node:path';
 import { guardianArgument } from '@lockstep/client/internal/base';
 import { type Command, CommanderError } from 'commander';
-import { validCommands } from './help/command-lists.ts';
-import { commandNameIn, type Program, programWith } from './root-command.ts';
-import { withTwoDashes } from './serve/go-flags.ts';
 import {
+  continuesWithoutReader,
   describeFailure,
   exitCodes,
-  continuesWithoutReader,
   helpCommandOf,
   type Io,
   pathOf,
@@ -15,6 +12,9 @@ import {
   UsageError,
   warn,
 } from './framework/index.ts';
+import { validCommands } from './help/command-lists.ts';
+import { commandNameIn, type Program, programWith } from './root-command.ts';
+import { withTwoDashes } from './serve/go-flags.ts';
 
 /** Runs a command line. @returns the exit code; see `exitCodes`. */
 export async function run(args: readonly string[], io: Io): Promise<number> {

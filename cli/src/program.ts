@@ -9,6 +9,7 @@ import { migrate } from './cluster/migrate.ts';
 import { configurationCommands } from './configuration/configuration.ts';
 import { elect } from './elections/elect.ts';
 import { files } from './files/files.ts';
+import type { Io } from './framework/index.ts';
 import { helpCommands } from './help/help.ts';
 import { jobs } from './jobs/jobs.ts';
 import { keyCommands } from './keys/keys.ts';
@@ -18,7 +19,6 @@ import { reboot } from './reboots/reboot.ts';
 import { localAccess } from './reboots/setup/local-access.ts';
 import { type Program, programWith } from './root-command.ts';
 import { serveCommands } from './serve/serve.ts';
-import type { Io } from './framework/index.ts';
 import { snapshot } from './snapshots/snapshot.ts';
 
 const commands = {
@@ -35,5 +35,5 @@ const commands = {
 
 /** @param args see {@link programWith}. */
 export function buildProgram(io: Io, args?: readonly string[]): Program {
-  return programWith({ commands: commands, localAccess }, io, args);
+  return programWith({ commands, localAccess }, io, args);
 }

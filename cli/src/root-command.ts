@@ -2,12 +2,11 @@
 
 import { endpointsIn, inDns } from '@lockstep/client/internal/base';
 import { Command, Option } from 'commander';
-import { helpLayout } from './help/layout.ts';
-import type { LocalAccess } from './reboots/setup/local-access.ts';
 import { childEnvironment } from './framework/child-environment.ts';
 import {
   addCommands,
   authOf,
+  type CommandDefinitions,
   type Context,
   durationMs,
   type Io,
@@ -15,9 +14,10 @@ import {
   readTlsFiles,
   type TlsFiles,
   UsageError,
-  type CommandDefinitions,
   withExamples,
 } from './framework/index.ts';
+import { helpLayout } from './help/layout.ts';
+import type { LocalAccess } from './reboots/setup/local-access.ts';
 
 export const version = '1.4.0';
 const defaultEndpoint = '127.0.0.1:2379';

@@ -134,7 +134,7 @@ test('health succeeds for a user without permissions', async (t) => {
   const { apis, store } = await openApis(t);
   enforcePermissions(store);
   const passwordHash = 'hash of eve';
-  store.changeRights({ action: 'userAdd', name: 'eve', passwordHash, noPassword: false });
+  store.changePermissions({ action: 'userAdd', name: 'eve', passwordHash, noPassword: false });
   const env = { LOCKSTEP_ENDPOINTS: apis.address, LOCKSTEP_USER: 'eve:eve' };
   const health = () => lockstep(['health', '--timeout', '300ms'], { env });
   const { stdout, exitCode } = await health();

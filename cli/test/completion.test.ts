@@ -3,9 +3,9 @@ import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import type { Command } from 'commander';
 import { lockstep } from '../../test/support/command.ts';
-import { buildProgram } from '../src/program.ts';
 import { pathOf } from '../src/framework/command-path.ts';
 import { processIo } from '../src/framework/io.ts';
+import { buildProgram } from '../src/program.ts';
 
 async function script(shell: string): Promise<string> {
   const { stdout, exitCode } = await lockstep(['completion', shell]);
@@ -89,7 +89,7 @@ test('the bash script completes commands, options, option values, files and prog
   assert.ok(commands.includes('echo'));
 });
 
-test("the bash script completes every command and flag, including those that the short help omits", async () => {
+test('the bash script completes every command and flag, including those that the short help omits', async () => {
   const all = (command: Command): Command[] => [command, ...command.commands.flatMap(all)];
   const commands = all(buildProgram(processIo).command);
   const after = (word: string): Promise<string[][]> =>

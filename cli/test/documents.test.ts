@@ -181,7 +181,7 @@ test('import --delete deletes a section that version 1.1 has left below a value'
   }
 });
 
-test("a change in key order counts as a difference", async (t) => {
+test('a change in key order counts as a difference', async (t) => {
   const { pipe, run } = await start(t);
   await pipe('yaml', '{admin: deny, all: allow}', 's', '--yes');
   await pipe('yaml', '{all: allow, admin: deny}', 'p', '--yes');
@@ -520,17 +520,17 @@ for (const selection of ['app/', 'app/db/', 'app/db/pin --exact']) {
   });
 }
 
-for (const neighbour of ['web-eu/a', 'webhook']) {
-  test(`erase refuses the name of a folder that also selects ${neighbour}`, async (t) => {
+for (const neighbor of ['web-eu/a', 'webhook']) {
+  test(`erase refuses the name of a folder that also selects ${neighbor}`, async (t) => {
     const { run } = await start(t);
     const erase = (prefix) => run('erase', prefix, '--prefix', '--yes');
     await run('put', 'web/a', '1');
     assert.equal((await erase('web')).exitCode, 0);
-    await run('put', neighbour, 'earlier');
-    await run('del', neighbour);
-    assertEnds(await erase('web'), 1, new RegExp(`nothing was erased.* but also ${neighbour};`));
+    await run('put', neighbor, 'earlier');
+    await run('del', neighbor);
+    assertEnds(await erase('web'), 1, new RegExp(`nothing was erased.* but also ${neighbor};`));
     assert.equal((await erase('web/')).exitCode, 0);
-    assert.match(`${(await run('history', neighbour)).stdout}`, /earlier/);
+    assert.match(`${(await run('history', neighbor)).stdout}`, /earlier/);
   });
 }
 

@@ -3,12 +3,12 @@ import { type TestContext, test } from 'node:test';
 import type { Command } from 'commander';
 import { lockstep } from '../../test/support/command.ts';
 import { FakeMember } from '../../test/support/fake-member.ts';
-import { buildProgram } from '../src/program.ts';
 import { pathOf } from '../src/framework/command-path.ts';
 import { processIo } from '../src/framework/io.ts';
+import { buildProgram } from '../src/program.ts';
+import { invalidAuthUsage } from './support/invalid-auth-usage.ts';
 import { invalidMemberUsage } from './support/invalid-member-usage.ts';
 import { type InvalidUsage, invalidRebootUsage } from './support/invalid-reboot-usage.ts';
-import { invalidAuthUsage } from './support/invalid-auth-usage.ts';
 
 /** For each command: invalid arguments, and the first line of the error or a pattern for the whole error. */
 const invalidArguments: Readonly<Record<string, readonly InvalidUsage[]>> = {

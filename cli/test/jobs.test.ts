@@ -159,7 +159,7 @@ describe('jobs', () => {
     assert.match(await show('mail/', '--user', 'joe:pw'), /^mail\/send\n/);
   });
 
-  test("a user with permissions for one job can see that job by name", async (t) => {
+  test('a user with permissions for one job can see that job by name', async (t) => {
     const root = logIn(t, 'root');
     await root.put('bill.last-run', JSON.stringify({ number: 1, startedAt: 0 }));
     for (const prefix of ['bill/', 'bill.'])
@@ -168,7 +168,7 @@ describe('jobs', () => {
     assert.equal((await member.at('--user', 'joe:pw', 'jobs', 'bil')).exitCode, 1);
   });
 
-  test("a leader that is granted access to its pause later runs again after a resume", async (t) => {
+  test('a leader that is granted access to its pause later runs again after a resume', async (t) => {
     const [root, joe] = [logIn(t, 'root'), logIn(t, 'joe')];
     const grant = (end: string) =>
       new Auth(root).grantPermission('mail', 'readwrite', { prefix: `old${end}` });
@@ -188,7 +188,7 @@ describe('jobs', () => {
     await Promise.all([job.stop(), running]);
   });
 
-  test("a command needs no extra permissions for its history, and runs even without them", async (t) => {
+  test('a command needs no extra permissions for its history, and runs even without them', async (t) => {
     const root = logIn(t, 'root');
     for (const prefix of ['wide/', 'wide.once/', 'tight/', 'tight.once/start'])
       await new Auth(root).grantPermission('mail', 'readwrite', { prefix });

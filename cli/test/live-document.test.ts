@@ -222,7 +222,7 @@ test('files and programs read the same document, also with defaults and after a 
 describe('with users', () => {
   const member = new MemberWithCli();
 
-  test("keys that do not fit the document are reported, and read permission on the folder is enough", async (t) => {
+  test('keys that do not fit the document are reported, and read permission on the folder is enough', async (t) => {
     const { client } = member;
     await client.txn({ success: [op.put('c/app/a', '1'), op.put('c/app/a/b', '2')] });
     await client.put('c/app/logo', Uint8Array.of(0xff));

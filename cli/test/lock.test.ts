@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { before, describe, type TestContext, test } from 'node:test';
 import { connect } from '../../test/support/clients.ts';
 import { lockstep, type Outcome, startLockstep } from '../../test/support/command.ts';
-import { MemberWithCli } from '../../test/support/member-with-cli.ts';
 import { FakeMember } from '../../test/support/fake-member.ts';
+import { MemberWithCli } from '../../test/support/member-with-cli.ts';
 import { assertEnds, rowsOf } from './support/outcomes.ts';
 
 describe('lock and inspect lock', () => {

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Command } from 'commander';
 import { lockstep } from '../../test/support/command.ts';
-import { buildProgram } from '../src/program.ts';
 import { pathOf } from '../src/framework/command-path.ts';
 import { exitCodes } from '../src/framework/failure.ts';
 import { processIo } from '../src/framework/io.ts';
+import { buildProgram } from '../src/program.ts';
 
 async function help(...words: string[]): Promise<string> {
   const { stdout, stderr, exitCode } = await lockstep(['help', ...words]);
@@ -73,7 +73,7 @@ test('the first help has the four uses and the global options, in 45 lines', asy
   }
 });
 
-test("help commands lists every command once, with the extras last", async () => {
+test('help commands lists every command once, with the extras last', async () => {
   const sections = sectionsOf(await help('commands'));
   const commands = below(program).filter(({ commands }) => commands.length === 0);
   assert.deepEqual(sections.flatMap(([, names]) => names).sort(), commands.map(nameOf).sort());
@@ -86,7 +86,7 @@ test("help commands lists every command once, with the extras last", async () =>
   ]);
 });
 
-test("the reboot help starts with the everyday commands and ends with the extras", async () => {
+test('the reboot help starts with the everyday commands and ends with the extras', async () => {
   const sections = sectionsOf(await help('reboot'));
   assert.deepEqual(
     [sections[0], sections.at(-1)],
@@ -106,7 +106,7 @@ test('the help of serve begins with eight flags, and has the others in small gro
   for (const [heading, flags] of others) assert.ok(flags.length <= 10, heading);
 });
 
-test("the help for each command lists exactly its own subcommands and flags", async () => {
+test('the help for each command lists exactly its own subcommands and flags', async () => {
   for (const command of below(program)) {
     const own = [
       ...command.commands.map((command) => command.name()),

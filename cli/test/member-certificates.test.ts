@@ -8,7 +8,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { createServer } from 'node:tls';
-import { certify, createAuthority, type IssuedCertificate } from '../src/certificates/certificate.ts';
+import {
+  certify,
+  createAuthority,
+  type IssuedCertificate,
+} from '../src/certificates/certificate.ts';
 import { planCertificate } from '../src/cluster/setup/offered-certificate.ts';
 import { checkOutbound } from '../src/cluster/setup/peer-check.ts';
 import { parseMemberAddress } from '../src/setup/member-address.ts';

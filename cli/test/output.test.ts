@@ -75,7 +75,7 @@ test('endpoint status and endpoint health have the same output as status and hea
   assert.match(health.stdout.toString(), /is healthy: a linearizable read took/);
 });
 
-test('watch and health use colours only on a terminal without NO_COLOR', async (t) => {
+test('watch and health use colors only on a terminal without NO_COLOR', async (t) => {
   const member = await FakeMember.start();
   t.after(() => member.stop());
   const env = { LOCKSTEP_ENDPOINTS: member.address };

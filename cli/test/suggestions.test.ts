@@ -15,8 +15,8 @@ import {
 } from '../../test/lint/suggested-commands.ts';
 import { openApis } from '../../test/support/apis.ts';
 import { type CommandOptions, lockstep } from '../../test/support/command.ts';
-import { buildProgram } from '../src/program.ts';
 import { processIo } from '../src/framework/io.ts';
+import { buildProgram } from '../src/program.ts';
 
 const pages = files.filter((file) => file.endsWith('.md') && file !== 'docs/reference/commands.md');
 /** Strings that only begin like a command, or whose subcommand the program fills in. */
@@ -74,7 +74,7 @@ test('wrong commands in pages and messages are found', async () => {
   );
 });
 
-test("help text may omit arguments, but messages may not", async () => {
+test('help text may omit arguments, but messages may not', async () => {
   const source = `verb({\n  description: 'See "lockstep get".',\n  run: () => warn('run "lockstep del"'),\n});`;
   const faults = await faultsOf(commandsInSource('a.ts', source));
   assert.deepEqual(

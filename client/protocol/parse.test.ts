@@ -28,10 +28,10 @@ test('[W-6] an unknown param is rejected with the most similar valid name', () =
 });
 
 test('[W-6] an unknown param is rejected with all valid names if none is similar', () => {
-  const { message } = errorOf(() => parseParams('kv.put', { colour: 'red' }));
+  const { message } = errorOf(() => parseParams('kv.put', { color: 'red' }));
   assert.match(
     message,
-    /params\.colour is not a parameter of kv\.put; valid parameters are key, value, lease, prevKv/,
+    /params\.color is not a parameter of kv\.put; valid parameters are key, value, lease, prevKv/,
   );
   const { message: none } = errorOf(() => parseParams('lease.list', { all: true }));
   assert.match(none, /lease\.list has no parameters/);

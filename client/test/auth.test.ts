@@ -19,17 +19,17 @@ import { openSecuredApis } from '../../test/support/secured-apis.ts';
 function prepare({ store }: OpenApis): void {
   for (const name of ['root', 'ada']) {
     const passwordHash = `hash of ${name}`;
-    store.changeRights({ action: 'userAdd', name, passwordHash, noPassword: false });
+    store.changePermissions({ action: 'userAdd', name, passwordHash, noPassword: false });
   }
-  store.changeRights({ action: 'userGrantRole', name: 'root', role: 'root' });
-  store.changeRights({ action: 'roleAdd', role: 'as' });
+  store.changePermissions({ action: 'userGrantRole', name: 'root', role: 'root' });
+  store.changePermissions({ action: 'roleAdd', role: 'as' });
   const permission = { kind: 'readwrite', key: 'a/' as never, rangeEnd: 'a0' as never } as const;
-  store.changeRights({ action: 'roleGrantPermission', role: 'as', permission });
-  store.changeRights({ action: 'userGrantRole', name: 'ada', role: 'as' });
+  store.changePermissions({ action: 'roleGrantPermission', role: 'as', permission });
+  store.changePermissions({ action: 'userGrantRole', name: 'ada', role: 'as' });
 }
 
 function enforce({ store }: OpenApis): void {
-  store.changeRights({ action: 'authEnable', secret: 's' });
+  store.changePermissions({ action: 'authEnable', secret: 's' });
 }
 
 async function enforced(t: TestContext): Promise<OpenApis> {
@@ -84,7 +84,7 @@ describe('a client with a name and a password', () => {
     const client = clientOf(t, open, { auth: ada });
     await client.put('a/1', 'x');
     const change = (passwordHash: string) =>
-      open.store.changeRights({ action: 'userChangePassword', name: 'ada', passwordHash });
+      open.store.changePermissions({ action: 'userChangePassword', name: 'ada', passwordHash });
     change('hash of ada');
     await client.put('a/1', 'y');
     change('hash of another');
@@ -114,7 +114,7 @@ describe('a client with a name and a password', () => {
     await assert.rejects(async () => {
       for await (const event of watch) {
         seen.push(event.key);
-        open.store.changeRights({ action: 'userRevokeRole', name: 'ada', role: 'as' });
+        open.store.changePermissions({ action: 'userRevokeRole', name: 'ada', role: 'as' });
       }
     }, DeniedError);
     assert.deepEqual(seen, ['a/1']);
@@ -128,7 +128,7 @@ test('a client with a token has the permissions of its user, and fails when the 
   const { token } = (await login.json()) as { token: string };
   const client = clientOf(t, open, { auth: { token } });
   await client.put('a/1', 'x');
-  open.store.changeRights({ action: 'userDelete', name: 'ada' });
+  open.store.changePermissions({ action: 'userDelete', name: 'ada' });
   await assert.rejects(client.get('a/1'), { code: 'invalid_auth_token' });
 });
 
@@ -173,15 +173,20 @@ test('a client with a password does not use the identity of its certificate', as
   const { store, authority, certificate } = open;
   const { cert, key } = certificate;
   const tls = { ca: authority.ca, cert, key };
-  store.changeRights({ action: 'userAdd', name: 'client', passwordHash: '', noPassword: true });
-  store.changeRights({ action: 'userGrantRole', name: 'client', role: 'root' });
+  store.changePermissions({
+    action: 'userAdd',
+    name: 'client',
+    passwordHash: '',
+    noPassword: true,
+  });
+  store.changePermissions({ action: 'userGrantRole', name: 'client', role: 'root' });
   await clientOf(t, open, { tls }).put('a', 'by certificate');
   const wrong = clientOf(t, open, { tls, auth: { name: 'root', password: 'no' } });
   await assert.rejects(wrong.put('a', 'by nobody'), { code: 'auth_failed' });
   // The same applies when authentication is enabled after the connection was opened.
-  store.changeRights({ action: 'authDisable' });
+  store.changePermissions({ action: 'authDisable' });
   const early = clientOf(t, open, { tls, auth: { name: 'root', password: 'no' } });
   assert.equal((await early.get('a'))?.value, 'by certificate');
-  store.changeRights({ action: 'authEnable', secret: 's' });
+  store.changePermissions({ action: 'authEnable', secret: 's' });
   await assert.rejects(early.put('a', 'by nobody'), { code: 'auth_failed' });
 });

@@ -409,7 +409,7 @@ test('a value that is neither a string nor a Uint8Array is rejected', async (t) 
   const client = connect(t, member);
   await client.put('a', 'kept');
   // JavaScript callers may pass these.
-  for (const value of [5, { colour: 'green' }, null, new Date()] as unknown as string[]) {
+  for (const value of [5, { color: 'green' }, null, new Date()] as unknown as string[]) {
     const refused = { name: 'InvalidError', message: /is not a string or Uint8Array$/ };
     await assert.rejects(client.put('a', value), refused);
     await assert.rejects(

@@ -58,7 +58,7 @@ test('a function for auth returns the new password on the same connection and on
   await client.put('a', '1');
   password = 'new';
   const passwordHash = 'hash of new';
-  open.store.changeRights({ action: 'userChangePassword', name: 'root', passwordHash });
+  open.store.changePermissions({ action: 'userChangePassword', name: 'root', passwordHash });
   await client.put('a', '2');
 });
 
@@ -70,7 +70,7 @@ test('a function for auth replaces a token that is no longer valid', async (t) =
   const client = clientOf(t, open, { auth: async () => ({ token }) });
   await client.put('a', '1');
   const passwordHash = 'hash of root';
-  open.store.changeRights({ action: 'userChangePassword', name: 'root', passwordHash });
+  open.store.changePermissions({ action: 'userChangePassword', name: 'root', passwordHash });
   token = await tokenOf(open, root);
   await client.put('a', '2');
 });
@@ -106,7 +106,7 @@ function fromEnv(t: TestContext, env: Record<string, string>, options?: ClientOp
   }
 }
 
-test("Client.fromEnv() connects like the CLI, given the same environment variables", async (t) => {
+test('Client.fromEnv() connects like the CLI, given the same environment variables', async (t) => {
   const { apis, authority, certificate } = await openSecuredApis(t);
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-variables-'));
   t.after(() => rmSync(folder, { recursive: true }));
@@ -139,7 +139,7 @@ test("Client.fromEnv() connects like the CLI, given the same environment variabl
   }
 });
 
-test("Client.fromEnv() prefers its options, and rejects incomplete environment variables immediately", async (t) => {
+test('Client.fromEnv() prefers its options, and rejects incomplete environment variables immediately', async (t) => {
   const { address } = await startMember(t);
   await fromEnv(t, { LOCKSTEP_ENDPOINTS: 'no:such:address' }, { endpoints: address }).put('a', '1');
   for (const [env, message] of [

@@ -99,7 +99,7 @@ test('an endpoint may be the path of a member behind a proxy', async (t) => {
   }
 });
 
-test("an error tells the CLI which endpoints refused or reset the connection", async (t) => {
+test('an error tells the CLI which endpoints refused or reset the connection', async (t) => {
   const { url } = await openApis(t);
   const resetting = await serve(t, (request) => request.socket.resetAndDestroy());
   const other = await serve(t, (_, response) => response.writeHead(502).end());

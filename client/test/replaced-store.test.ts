@@ -9,7 +9,7 @@ import { warningsOf } from '../../test/support/warnings.ts';
 async function startOld(t: TestContext, historyId?: string): Promise<FakeMember> {
   const member = await startMember(t);
   member.historyId = historyId;
-  for (let at = 0; at < 20; at++) member.put('config/colour', `old${at}`);
+  for (let at = 0; at < 20; at++) member.put('config/color', `old${at}`);
   return member;
 }
 
@@ -20,7 +20,7 @@ async function replace(
 ): Promise<FakeMember> {
   const next = await old.replace(identity);
   t.after(() => next.stop());
-  next.put('config/colour', 'new');
+  next.put('config/color', 'new');
   return next;
 }
 
@@ -62,15 +62,15 @@ for (const { why, before, now } of replacements) {
     const cache = await LiveCache.open(client, { prefix: 'config/' });
     const watch = client.watch({ prefix: 'config/' });
     await watch.ready();
-    assert.equal(cache.get('config/colour')?.value, 'old19');
+    assert.equal(cache.get('config/color')?.value, 'old19');
     const next = await replace(t, old, now);
     const events = iterate(watch);
-    assert.deepEqual(await take(events, 1), ['put config/colour=new@2']);
+    assert.deepEqual(await take(events, 1), ['put config/color=new@2']);
     await cache.waitFor(2);
-    next.put('config/colour', 'newer');
-    assert.deepEqual(await take(events, 1), ['put config/colour=newer@3']);
+    next.put('config/color', 'newer');
+    assert.deepEqual(await take(events, 1), ['put config/color=newer@3']);
     await cache.waitFor(3);
-    assert.equal(cache.get('config/colour')?.value, 'newer');
+    assert.equal(cache.get('config/color')?.value, 'newer');
     assert.equal(cache.get('config/gone'), undefined);
     assert.equal(cache.revision, 3);
     assert.equal(cache.isStale, false);
@@ -82,11 +82,11 @@ test('a watch with initial keys reports the keys that a replaced store lacks, th
   const old = await startOld(t, '1');
   old.put('config/gone', '1');
   const watch = connect(t, old).watch({ prefix: 'config/', initial: true }).items();
-  const first = ['put config/colour=old19', 'put config/gone=1', 'synced 22'];
+  const first = ['put config/color=old19', 'put config/gone=1', 'synced 22'];
   assert.deepEqual(await untilMark(watch), first);
   await replace(t, old, { historyId: '2' });
   assert.deepEqual(await untilMark(watch), [
-    'put config/colour=new',
+    'put config/color=new',
     'delete config/gone=',
     'relisted reset 2',
   ]);
@@ -96,7 +96,7 @@ test('a watch with a start revision ends with WatchCompactedError when the store
   const old = await startOld(t, '1');
   const watch = connect(t, old).watch({ prefix: 'config/', startRevision: 21 });
   const events = iterate(watch);
-  assert.deepEqual(await take(events, 1), ['put config/colour=old19@21']);
+  assert.deepEqual(await take(events, 1), ['put config/color=old19@21']);
   await replace(t, old, { historyId: '2' });
   await assert.rejects(take(events, 1), (error) => {
     assert.ok(error instanceof WatchCompactedError);
@@ -128,7 +128,7 @@ for (const { from, now, isReplaced } of tokens) {
     next.put('config/size', '1');
     const watch = connect(t, next).watch({ prefix: 'config/', resume });
     const expected = isReplaced
-      ? ['put config/colour=new', 'put config/size=1', 'relisted reset 33']
+      ? ['put config/color=new', 'put config/size=1', 'relisted reset 33']
       : ['put config/size=1', 'synced 33'];
     const resumed = watch.items();
     assert.deepEqual(await untilMark(resumed), expected);

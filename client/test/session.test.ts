@@ -229,7 +229,7 @@ test('Session.open() renews a lease whose grant took almost as long as its TTL',
   assert.equal(session.remainingMs(), 9_000);
 });
 
-test('Session.open() leaves no lease when it is cancelled or times out', async (t) => {
+test('Session.open() leaves no lease when it is canceled or times out', async (t) => {
   noUnhandledRejections(t);
   const member = await startMember(t);
   const client = connect(t, member);
@@ -240,7 +240,7 @@ test('Session.open() leaves no lease when it is cancelled or times out', async (
   const asked = member.next('lease.grant');
   const opening = Session.open(client, { ttl: 3_600, signal });
   await asked;
-  const reason = new Error('cancelled');
+  const reason = new Error('canceled');
   giveUp.abort(reason);
   await assert.rejects(opening, reason);
   await assert.rejects(Session.open(client, { signal }), reason);

@@ -5,9 +5,9 @@ import { handOver, takeOver } from './login/handover.ts';
 import type { User } from './login/login-form.ts';
 import { focusLogin } from './login/login-view.ts';
 import { addressOf } from './page/address.ts';
-import { drawWith, redraw } from './page/rendering.ts';
 import { handleKeys } from './page/keyboard.ts';
 import { afterDrawing, fleetView, page, titleOf } from './page/page-view.ts';
+import { drawWith, redraw } from './page/rendering.ts';
 import { clusterLabel, isBelowPath, pageBase } from './page/site.ts';
 import { transferDialogs } from './transfer/open-dialogs.ts';
 
@@ -15,7 +15,7 @@ const root = document.getElementById('console');
 if (root === null) throw new Error('the page has no #console element');
 root.replaceChildren();
 if (clusterLabel !== undefined)
-  document.body.style.setProperty('--cluster', `var(--${clusterLabel.colour})`);
+  document.body.style.setProperty('--cluster', `var(--${clusterLabel.color})`);
 
 let wasLoggingIn = false;
 drawWith(() => {

@@ -27,21 +27,21 @@ import { MemberStore } from './member/store.ts';
 import { MemberService } from './service/member-service.ts';
 import { SchemaThread } from './service/schemas/schema-thread.ts';
 import { openTls, refusalLogger } from './start/certificates.ts';
-import { openCredentials, refuseEtcdDirectory } from './start/preflight.ts';
 import { type Closers, closeAll, openClientPort, serveClients } from './start/client-port.ts';
-import type { DataHost } from './start/open-data.ts';
 import { enableAuth } from './start/enable-auth.ts';
-import { type Log, type Logger, wrapLogger, openLog, openServeLog } from './start/log.ts';
+import { type Log, type Logger, openLog, openServeLog, wrapLogger } from './start/log.ts';
 import { hasPeers, type ManagedHost } from './start/managed-host.ts';
 import { memberOptions, requestLimitsOf } from './start/member-options.ts';
-import { heapBytesMax } from './start/memory.ts';
-import { listenForPeers, restrictPeerPort } from './start/peer-port.ts';
 import {
   addressesKnownTo,
   openOwnData,
   prepareReplacement,
   SuccessorError,
 } from './start/member-replacement.ts';
+import { heapBytesMax } from './start/memory.ts';
+import type { DataHost } from './start/open-data.ts';
+import { listenForPeers, restrictPeerPort } from './start/peer-port.ts';
+import { openCredentials, refuseEtcdDirectory } from './start/preflight.ts';
 import { version } from './version.ts';
 
 export {

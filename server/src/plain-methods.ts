@@ -115,7 +115,10 @@ export const plainMethods: readonly PlainRow[] = Object.entries(rows).map(([name
   ...row,
 }));
 
-type Row<Name extends StoreMethod> = Part<'defaults', Pick<RequestOf<Name>, DefaultedFields<Name>>> &
+type Row<Name extends StoreMethod> = Part<
+  'defaults',
+  Pick<RequestOf<Name>, DefaultedFields<Name>>
+> &
   Part<'result', { readonly [Field in keyof Result<Name>]-?: true }> & {
     readonly etcd?: EtcdCallOf<Name, keyof EtcdMethods> | 'by hand';
   };

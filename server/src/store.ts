@@ -336,7 +336,7 @@ export interface RunOptions {
    * `reply_evicted` if the reply is no longer stored.
    */
   readonly once?: Once | undefined;
-  /** The user whose change the service has authorised. */
+  /** The user whose change the service has authorized. */
   readonly authInfo?: AuthInfo | undefined;
   /**
    * The revision at which the service validated the keys against their schemas. A write under a

@@ -91,7 +91,11 @@ export class ClientConnection implements Transport {
     const { delayMs, isBlocked } = options;
     this.#time = time;
     this.#options = options;
-    this.#toClient = new OneWayChannel(time, { delayMs, isBlocked, deliver: (item) => this.#receive(item) });
+    this.#toClient = new OneWayChannel(time, {
+      delayMs,
+      isBlocked,
+      deliver: (item) => this.#receive(item),
+    });
     this.#toMember = new OneWayChannel(time, {
       delayMs,
       isBlocked,

@@ -10,7 +10,7 @@ import {
   type ToClient,
   type ToMember,
 } from './client-connection.ts';
-import { ReplyMatcher, type ReplyFilter } from './replies.ts';
+import { type ReplyFilter, ReplyMatcher } from './replies.ts';
 import type { SimClock } from './sim-time.ts';
 
 const policyViolation = 1008;

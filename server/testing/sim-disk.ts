@@ -85,7 +85,12 @@ export class SimDisk implements Disk {
     const found = this.#names.get(name);
     if (mode === 'create') {
       if (found !== undefined) throw diskError('EEXIST', `${name} already exists`);
-      const inode: Inode = { current: noBytes, durable: noBytes, dirty: new Map(), inFlight: new Set() };
+      const inode: Inode = {
+        current: noBytes,
+        durable: noBytes,
+        dirty: new Map(),
+        inFlight: new Set(),
+      };
       this.#change((names) => names.set(name, inode));
       return this.#handle(name, inode, true);
     }

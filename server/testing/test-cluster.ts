@@ -368,7 +368,9 @@ export class TestCluster implements AsyncDisposable {
   get #isSettled(): boolean {
     const { leader } = this;
     if (leader === undefined) return false;
-    return this.members.every(({ leaderName }) => leaderName === leader.name) && this.#allHostsSettled;
+    return (
+      this.members.every(({ leaderName }) => leaderName === leader.name) && this.#allHostsSettled
+    );
   }
 
   get #allHostsSettled(): boolean {

@@ -9,7 +9,7 @@ import type { Command } from '../../server/src/core/commands/command.ts';
 import { encodeCommand } from '../../server/src/core/commands/command-codec.ts';
 import { Machine } from '../../server/src/core/machine.ts';
 import { putMessage } from '../../server/src/core/messages/requests.ts';
-import { readChanges, readAsOf } from '../../server/src/core/mvcc/history-reads.ts';
+import { readAsOf, readChanges } from '../../server/src/core/mvcc/history-reads.ts';
 import { nodeLatin1 } from '../../server/src/io/node-latin1.ts';
 
 const [keys = 10_000, valueBytes = 32] = process.argv.slice(2).map(Number);

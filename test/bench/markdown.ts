@@ -1,6 +1,6 @@
+import { type Shares, shareNames } from './cpu-shares.ts';
 import type { Row, Scenario } from './model.ts';
 import { describe } from './scenarios.ts';
-import { type Shares, shareNames } from './cpu-shares.ts';
 import { median } from './statistics.ts';
 import { type Summary, startsCold } from './table.ts';
 

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { recordShares } from './cpu-shares.ts';
 import { type Driver, startDriver, together } from './driver-process.ts';
 import { goLocks, startGoLocks } from './go-locks.ts';
 import {
@@ -15,7 +16,6 @@ import type { Options } from './options.ts';
 import { cpuSeconds, machineCpuSeconds, ownCpuSeconds, residentMebibytes } from './processes.ts';
 import { driverProfile, profileInto } from './profile.ts';
 import { connectionTargets } from './scenarios.ts';
-import { recordShares } from './cpu-shares.ts';
 import { keyOf, textOf } from './workload.ts';
 
 /** Kernel threads that write to the disk use less than this; more CPU means that another process is running. */

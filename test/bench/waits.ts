@@ -9,12 +9,12 @@
  */
 import { parseArgs } from 'node:util';
 import { cleanUp } from './processes.ts';
-import { stress } from './waits/stress.ts';
 import { messageOf } from './waits/call.ts';
 import { growth, growthRows } from './waits/growth.ts';
 import { heavyRequests } from './waits/heavy-requests.ts';
 import { Measure } from './waits/measure.ts';
 import { printHead } from './waits/rows.ts';
+import { stress } from './waits/stress.ts';
 
 const rowNames = [...new Set([...growthRows, ...heavyRequests].map(({ name }) => name))];
 

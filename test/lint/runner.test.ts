@@ -78,7 +78,7 @@ test('every test result is reported under its own file', async (t) => {
 
 test('a test that times out does not cancel the next files', async (t) => {
   const { of, faults } = await run(t, {
-    // Node's timeout does not keep the event loop alive, so the test holds a handle until it is cancelled.
+    // Node's timeout does not keep the event loop alive, so the test holds a handle until it is canceled.
     hangs: `
       test('a', { timeout: 1 }, (t) => new Promise(() => {
         const handle = setInterval(() => {}, 1000);

@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
+import { pathOf } from '../../cli/src/framework/command-path.ts';
+import { globalOptionsHelp } from '../../cli/src/framework/define-command.ts';
+import { processIo } from '../../cli/src/framework/io.ts';
 import { allSections } from '../../cli/src/help/command-lists.ts';
 import { buildProgram } from '../../cli/src/program.ts';
-import { pathOf } from '../../cli/src/framework/command-path.ts';
-import { processIo } from '../../cli/src/framework/io.ts';
-import { globalOptionsHelp } from '../../cli/src/framework/define-command.ts';
 import { lockstep } from '../support/command.ts';
 import { code, page, table, textBlock } from './markdown.ts';
 

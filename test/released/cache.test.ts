@@ -19,7 +19,7 @@ const entry = (file: string, inputs = ['1']) => ({
   make: async (folder: string) => writeFileSync(join(folder, file), ''),
 });
 
-test("concurrent callers get the same folder, which is created once", async (t) => {
+test('concurrent callers get the same folder, which is created once', async (t) => {
   const cache = emptyCache(t);
   const make = t.mock.fn(entry('whole').make);
   const folders = await Promise.all([1, 2, 3].map(() => cached({ ...entry(''), make }, cache)));

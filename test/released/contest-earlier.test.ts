@@ -77,7 +77,7 @@ await withVersions(['a5d7deb'], ([old]) => {
     await Promise.all([other.stop(), waiting, job.stop(), running]);
   });
 
-  test("a 1.0 holder is removed immediately, and notices it", async (t) => {
+  test('a 1.0 holder is removed immediately, and notices it', async (t) => {
     const cluster = await startCluster(t, 1);
     const lock = await new old.locks.Mutex(clientOf(cluster, old), 'a').acquire();
     const client = cluster.client();

@@ -136,7 +136,7 @@ for (const release of releases) {
 
 for (const release of releasesSince('75970e6')) {
   describe(`rules stored by ${release}`, () => {
-    test("a request to reboot outside the windows is carried out", limit, async (t) => {
+    test('a request to reboot outside the windows is carried out', limit, async (t) => {
       const { client, signal } = await openMember(t, release);
       const operator = new Operator(client, { by: 'tester' });
       new Coordinator(client, { checkConditions }).run(signal).catch(() => {});
@@ -149,7 +149,7 @@ for (const release of releasesSince('75970e6')) {
     });
 
     test(
-      "after a month, the canary group has tested the version, pauses have ended and lost hosts are removed",
+      'after a month, the canary group has tested the version, pauses have ended and lost hosts are removed',
       limit,
       async (t) => {
         const { client, signal } = await openMember(t, release, 31 * 24 * 3_600_000);
@@ -219,7 +219,7 @@ for (const release of releasesSince('085b682')) {
   describe(`a rollout stored by ${release}`, () => {
     const [, draining, ...waiting] = rolloutHosts;
 
-    test("the status has the state of each host, the recheck result after a drain and the unconfirmed limit", async (t) => {
+    test('the status has the state of each host, the recheck result after a drain and the unconfirmed limit', async (t) => {
       const { client } = await openMember(t, release);
       const { hosts, groups } = await new Operator(client, { by: 'tester' }).status();
       const stored = rolloutHosts.map((id) => hosts.find((host) => host.id === id));
@@ -234,7 +234,7 @@ for (const release of releasesSince('085b682')) {
     });
 
     test(
-      "the group request reboots the remaining hosts, one at a time because the limit is not confirmed",
+      'the group request reboots the remaining hosts, one at a time because the limit is not confirmed',
       limit,
       async (t) => {
         const { client, signal } = await openMember(t, release);

@@ -64,7 +64,7 @@ for (const release of releasesSince('7b56f3a')) {
     });
 
     test(
-      "packages count as tested when their canary has been healthy for long enough",
+      'packages count as tested when their canary has been healthy for long enough',
       limit,
       async (t) => {
         const { operator, coordinate, runAgent } = await openFleet(t, release, 3 * 24 * 3_600_000);

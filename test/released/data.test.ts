@@ -74,7 +74,9 @@ for (const release of releases) {
       const { answers } = expectedOf(release, 'member');
       returnToStoredTime(t, release);
       await using member = await startStored(dataDir);
-      const kept = answers.filter(({ args: [command] }) => command !== 'member' && command !== 'watch');
+      const kept = answers.filter(
+        ({ args: [command] }) => command !== 'member' && command !== 'watch',
+      );
       const changing = [/: header\.(clusterId|memberId)$/];
       assert.deepEqual(await compareAnswers(member, kept, { changing }), []);
     });

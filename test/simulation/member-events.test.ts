@@ -353,7 +353,7 @@ test('a stalled disk and its recovery are each reported once', () => {
   assert.deepEqual(stage.only('healthy', follower), {});
 });
 
-test("an erasure that runs out of disk space is reported once", () => {
+test('an erasure that runs out of disk space is reported once', () => {
   const stage = settledStage();
   const { follower } = stage;
   follower.disk.capacityBytes = follower.disk.usedBytes();
@@ -390,7 +390,7 @@ test('all members report a membership change', () => {
   assert.deepEqual(stage.only('members_changed', follower), fields);
 });
 
-test("the leader reports a member whose disk was rolled back", () => {
+test('the leader reports a member whose disk was rolled back', () => {
   const stage = settledStage();
   const { leader, follower } = stage;
   const earlier = follower.disk.copy();

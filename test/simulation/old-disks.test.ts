@@ -5,7 +5,7 @@ import { rollBackDisk } from './old-disks.ts';
 
 const seeds = Array.from({ length: 60 }, (_, at) => at + 1);
 
-test("[W-16] clusters and their clients stay consistent after disks were rolled back", async () => {
+test('[W-16] clusters and their clients stay consistent after disks were rolled back', async () => {
   const reached = new Map<string, number>();
   for (const seed of seedsToRun(seeds, 20)) {
     const report = await rollBackDisk(seed).catch((error: Error) => {

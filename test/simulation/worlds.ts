@@ -22,8 +22,8 @@ import type { Ends } from '../support/contest.ts';
 import { present, type Version } from '../support/versions.ts';
 import { stormGateways } from './gateways/gateway-storm.ts';
 import { rollBackDisk } from './old-disks.ts';
-import type { WorldName } from './sim-options.ts';
 import { makeMistakes } from './operator-mistakes/operator.ts';
+import type { WorldName } from './sim-options.ts';
 
 /** Counters of a run, by name. */
 export type WorldReport = Readonly<Record<string, number>>;

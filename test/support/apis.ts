@@ -176,7 +176,7 @@ export interface Call {
   readonly headers?: Record<string, string>;
 }
 
-/** Sends an HTTP request without normalising its path. */
+/** Sends an HTTP request without normalizing its path. */
 export async function http({ apis }: OpenApis, path: string, call: Call = {}): Promise<Answer> {
   const response = await open({ apis }, path, call);
   const text = await readAll(response);

@@ -16,13 +16,13 @@ import {
   signFields,
 } from '../../cli/src/certificates/certificate.ts';
 import {
+  booleanTrue,
   integer,
   objectId,
   octets,
   sequence,
   tagged,
   time,
-  booleanTrue,
 } from '../../cli/src/certificates/der.ts';
 import { TlsIdentity, type TlsIdentityOptions } from '../../server/src/io/tls/tls-identity.ts';
 
@@ -58,7 +58,11 @@ function revocationList(
 function intermediateAuthority(root: Authority): Authority {
   const own = createAuthority('intermediate authority', inDays(30));
   const key = createPublicKey(own.privateKey).export({ type: 'spki', format: 'der' });
-  const isAuthority = sequence(objectId(oids.basicConstraints), booleanTrue(), octets(sequence(booleanTrue())));
+  const isAuthority = sequence(
+    objectId(oids.basicConstraints),
+    booleanTrue(),
+    octets(sequence(booleanTrue())),
+  );
   const fields = [
     tagged(0xa0, integer(Buffer.from([2]))),
     integer(Buffer.from([7])),

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { PassThrough } from 'node:stream';
-import { run } from '../../cli/src/main.ts';
 import { type StopSignal, stopSignals } from '../../cli/src/framework/io.ts';
+import { run } from '../../cli/src/main.ts';
 
 export interface Outcome {
   readonly exitCode: number;

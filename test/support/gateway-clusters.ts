@@ -1,8 +1,8 @@
 /** Replaces `@lockstep/server/testing`: the clients of each test cluster connect to gateways, one for each member. */
 
 import { UpstreamAuthentication } from '../../server/src/gateway/authentication.ts';
-import { RestoreDetector } from '../../server/src/gateway/restore-detector.ts';
 import { MemberConnections } from '../../server/src/gateway/member-connections.ts';
+import { RestoreDetector } from '../../server/src/gateway/restore-detector.ts';
 import { GatewayService } from '../../server/src/gateway/service.ts';
 import { UpstreamStore } from '../../server/src/gateway/store.ts';
 import { UpstreamWatches } from '../../server/src/gateway/watch/upstream-watches.ts';
@@ -21,7 +21,7 @@ const gateway: ServiceWrapper = (member, { clock, ...options }) => {
     clock,
     history: new RestoreDetector({ cluster, replaced: () => {} }),
     currentRevision: () => cluster.currentRevision(),
-    authorise: () => cluster.authorise(),
+    authorize: () => cluster.authorize(),
   });
   const connections = new MemberConnections(cluster, undefined);
   const { memberId: id, name } = member.status();

@@ -26,15 +26,15 @@ export class HostClock implements Clock {
   }
 
   after(ms: number, run: () => void): () => void {
-    let isCancelled = false;
+    let isCanceled = false;
     const end = (): void => {
-      if (isCancelled) return;
+      if (isCanceled) return;
       if (this.#isPaused) this.#late.push(end);
       else run();
     };
     const cancel = this.#clock.after(ms, end);
     return () => {
-      isCancelled = true;
+      isCanceled = true;
       cancel();
     };
   }

@@ -9,7 +9,7 @@ import {
 } from '@bufbuild/protobuf';
 import { emptyBytes, TableError } from '@lockstep/client/protocol';
 import { encodeAnswer } from '../../server/src/api/etcd/grpc/codec.ts';
-import type { ResponseSink, Call, Duplex, Method } from '../../server/src/api/etcd/grpc/method.ts';
+import type { Call, Duplex, Method, ResponseSink } from '../../server/src/api/etcd/grpc/method.ts';
 import { etcdMethods } from '../../server/src/api/etcd/services/all-services.ts';
 import type { EtcdStream } from '../../server/src/etcd/client/etcd-stream.ts';
 import { KV, Maintenance, type StatusResponse, Watch } from '../../server/src/etcd/gen/rpc_pb.ts';
@@ -112,7 +112,7 @@ export class InProcessUpstream implements Upstream {
     return this.stamp.revision;
   }
 
-  async authorise(): Promise<void> {}
+  async authorize(): Promise<void> {}
 
   async refreshAuth(): Promise<void> {}
 
@@ -185,7 +185,7 @@ class InProcessStream {
 
   cancel(): void {
     if (!this.#isOver) this.#requests.closed();
-    this.#end(new GrpcError(1, 'cancelled'));
+    this.#end(new GrpcError(1, 'canceled'));
   }
 
   #end(error: unknown): void {

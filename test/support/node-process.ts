@@ -91,9 +91,9 @@ export class NodeProcess implements Clock {
 
   after(ms: number, run: () => void): () => void {
     const dueMs = this.now() + Math.max(0, ms);
-    let isCancelled = false;
+    let isCanceled = false;
     const end = (): void => {
-      if (isCancelled) return;
+      if (isCanceled) return;
       const leftMs = dueMs - this.now();
       if (leftMs < 0.01) run();
       else this.#clock.after(leftMs, due);
@@ -101,7 +101,7 @@ export class NodeProcess implements Clock {
     const due = (): void => this.#arrive({ kind: 'timer', run: end });
     this.#clock.after(ms, due);
     return () => {
-      isCancelled = true;
+      isCanceled = true;
     };
   }
 

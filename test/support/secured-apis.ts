@@ -17,9 +17,9 @@ export async function backupOf(store: TestStore): Promise<Uint8Array> {
 /** Enables auth with the user root, whose password is root. */
 export function enforcePermissions(store: TestStore): void {
   const passwordHash = 'hash of root';
-  store.changeRights({ action: 'userAdd', name: 'root', passwordHash, noPassword: false });
-  store.changeRights({ action: 'userGrantRole', name: 'root', role: 'root' });
-  store.changeRights({ action: 'authEnable', secret: 's' });
+  store.changePermissions({ action: 'userAdd', name: 'root', passwordHash, noPassword: false });
+  store.changePermissions({ action: 'userGrantRole', name: 'root', role: 'root' });
+  store.changePermissions({ action: 'authEnable', secret: 's' });
 }
 
 export interface SecuredApis extends OpenApis {

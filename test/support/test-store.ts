@@ -141,7 +141,7 @@ export class TestStore extends MemberStore {
     this.#apply({ type: 'raiseAlarm', ...alarm });
   }
 
-  changeRights(change: AuthChange): void {
+  changePermissions(change: AuthChange): void {
     this.#apply({ type: 'auth', change });
   }
 

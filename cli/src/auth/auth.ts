@@ -1,5 +1,12 @@
 import type { Auth, Client } from '@lockstep/client';
-import { type Context, group, show, defineCommand, warnOfDisabledAuth, withClient } from '../framework/index.ts';
+import {
+  type Context,
+  defineCommand,
+  group,
+  show,
+  warnOfDisabledAuth,
+  withClient,
+} from '../framework/index.ts';
 
 export const auth = group({
   name: 'auth',

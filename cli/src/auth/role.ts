@@ -1,6 +1,6 @@
 import type { Permission, PermissionKind } from '@lockstep/client';
+import { defineCommand, group, printableText, UsageError, warn } from '../framework/index.ts';
 import { selection, selectionOptions } from '../keys/selection.ts';
-import { group, printableText, UsageError, defineCommand, warn } from '../framework/index.ts';
 import { changePermissions, withAuth } from './auth.ts';
 
 const kinds: readonly PermissionKind[] = ['read', 'write', 'readwrite'];
@@ -39,7 +39,11 @@ export const role = group({
         if (key === '' && options.prefix === true)
           warn(context.io, 'the prefix is empty, so this permission applies to all keys');
         const text = `Role ${role} updated\n`;
-        return changePermissions(context, (auth) => auth.grantPermission(role, permission, keys), text);
+        return changePermissions(
+          context,
+          (auth) => auth.grantPermission(role, permission, keys),
+          text,
+        );
       },
     }),
     defineCommand({

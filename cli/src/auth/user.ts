@@ -1,4 +1,10 @@
-import { group, newPassword, printableText, UsageError, defineCommand } from '../framework/index.ts';
+import {
+  defineCommand,
+  group,
+  newPassword,
+  printableText,
+  UsageError,
+} from '../framework/index.ts';
 import { changePermissions, withAuth } from './auth.ts';
 
 const passwordOption = {

@@ -13,6 +13,7 @@ import { isIP } from 'node:net';
 import {
   addressBytes,
   bits,
+  booleanTrue,
   integer,
   objectId,
   octets,
@@ -21,7 +22,6 @@ import {
   tagged,
   time,
   utf8,
-  booleanTrue,
 } from './der.ts';
 
 /** Both are in PEM. */
@@ -64,7 +64,11 @@ const clockSkewMs = hourMs;
 const usageBits = { digitalSignature: 0x80, keyCertSign: 0x04, crlSign: 0x02 } as const;
 
 /** Creates a self-signed CA. */
-export function createAuthority(name: string, validTo: Date, validFrom = backdatedNow()): Authority {
+export function createAuthority(
+  name: string,
+  validTo: Date,
+  validFrom = backdatedNow(),
+): Authority {
   const { publicKey, privateKey } = keyPair();
   const spki = publicKey.export({ type: 'spki', format: 'der' });
   const keyId = keyIdOf(publicKey);
@@ -145,7 +149,13 @@ function pemOfKey(privateKey: KeyObject): string {
 }
 
 /** Returns the fields of a TBSCertificate up to subjectPublicKeyInfo. */
-function leadingFields(issuer: string, from: Date, to: Date, subject: string, spki: Buffer): Buffer[] {
+function leadingFields(
+  issuer: string,
+  from: Date,
+  to: Date,
+  subject: string,
+  spki: Buffer,
+): Buffer[] {
   // Random, with a positive sign and no leading zeros.
   const serial = randomBytes(16);
   serial[0] = ((serial[0] ?? 0) & 0x7f) | 0x40;

@@ -1,4 +1,4 @@
-import { group, defineCommand } from '../framework/index.ts';
+import { defineCommand, group } from '../framework/index.ts';
 
 export const certs = group({
   name: 'certs',

@@ -1,5 +1,12 @@
 import type { AlarmsReply, Maintenance } from '@lockstep/client';
-import { type Answer, type Context, group, defineCommand, wholeNumber, withClient } from '../framework/index.ts';
+import {
+  type Answer,
+  type Context,
+  defineCommand,
+  group,
+  wholeNumber,
+  withClient,
+} from '../framework/index.ts';
 import { healthCommand } from './health.ts';
 import { findMember, member, memberTitle } from './member.ts';
 import { statusCommand } from './status.ts';

@@ -1,24 +1,24 @@
 import type { Client, StatusResult } from '@lockstep/client';
 import {
   type Answer,
+  type CommandDefinition,
   type Context,
-  coloursOf,
+  colorsOf,
+  defineCommand,
   describeFailure,
   exitCodes,
   type Io,
   UsageError,
-  type CommandDefinition,
-  defineCommand,
   withClient,
 } from '../framework/index.ts';
 import {
   absentNotes,
   type CheckedCluster,
   clusterToCheck,
-  type ResponderIds,
-  isMemberAlias,
-  splitBrainWarnings,
   foreignEndpointText,
+  isMemberAlias,
+  type ResponderIds,
+  splitBrainWarnings,
 } from './status.ts';
 
 interface HealthResult {
@@ -188,7 +188,7 @@ async function read(client: Client): Promise<ResponderIds> {
 }
 
 function healthLine(io: Io, { endpoint, healthy, tookMs, reason }: HealthResult): string {
-  const { green, red } = coloursOf(io);
+  const { green, red } = colorsOf(io);
   return healthy
     ? `${endpoint} is ${green('healthy')}: a linearizable read took ${tookMs} ms`
     : `${endpoint} is ${red('unhealthy')}: ${reason}`;

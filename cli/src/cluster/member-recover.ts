@@ -1,4 +1,4 @@
-import { pluralize, exitCodes, defineCommand, warn } from '../framework/index.ts';
+import { defineCommand, exitCodes, pluralize, warn } from '../framework/index.ts';
 import { bumpOf, bumpOption } from '../snapshots/restore.ts';
 
 export const recover = defineCommand({

@@ -1,5 +1,5 @@
+import { defineCommand, exitCodes, show, warn, wholeNumber } from '../framework/index.ts';
 import { watchLines } from '../keys/reply-lines.ts';
-import { exitCodes, show, defineCommand, warn, wholeNumber } from '../framework/index.ts';
 
 export const writes = defineCommand({
   usage: 'writes',

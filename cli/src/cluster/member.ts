@@ -1,6 +1,13 @@
 import type { Members } from '@lockstep/client';
 import type { MemberInfo } from '@lockstep/client/protocol';
-import { type Context, group, UsageError, defineCommand, warn, withClient } from '../framework/index.ts';
+import {
+  type Context,
+  defineCommand,
+  group,
+  UsageError,
+  warn,
+  withClient,
+} from '../framework/index.ts';
 import { recover } from './member-recover.ts';
 import { writes } from './member-writes.ts';
 import { setupCommands } from './setup/commands.ts';
@@ -142,7 +149,10 @@ lockstep member list --output table`,
           const result = await members.replace(old.memberId, peerAddress);
           const others = result.members.filter(({ memberId }) => memberId !== old.memberId);
           const said = `member ${name} (${result.member.memberId}) added: it will replace ${memberTitle(old)} once it has caught up`;
-          return { json: result, text: `${said}\n${startInstructions(name, result.member, others)}` };
+          return {
+            json: result,
+            text: `${said}\n${startInstructions(name, result.member, others)}`,
+          };
         }),
     }),
     defineCommand({
@@ -206,7 +216,9 @@ export function findMember(members: readonly MemberInfo[], target: string): Memb
   const hint = members.some(({ name }) => name === '')
     ? '\n  a member has no name until it has started, so use its peer address or ID'
     : '';
-  throw new UsageError(`unknown member "${target}"; the members are ${memberTitles(members)}${hint}`);
+  throw new UsageError(
+    `unknown member "${target}"; the members are ${memberTitles(members)}${hint}`,
+  );
 }
 
 /** Returns the name and the id, or the peer address and the id of a member that has not started. */
@@ -237,7 +249,11 @@ function checkName(name: string): void {
 }
 
 /** The settings can be pasted into a shell or an environment file, so the YAML is a comment. */
-function startInstructions(name: string, added: MemberInfo, members: readonly MemberInfo[]): string {
+function startInstructions(
+  name: string,
+  added: MemberInfo,
+  members: readonly MemberInfo[],
+): string {
   const others = members
     .filter((member) => member.memberId !== added.memberId && member.name !== '')
     .map((member) => `${member.name}=${member.peerAddress}`);

@@ -1,11 +1,11 @@
 import type { EtcdClientOptions, EtcdUser } from '@lockstep/server/internal/migration';
 import {
   type Context,
+  defineCommand,
   type Io,
   type OptionsOf,
   readTlsFiles,
   UsageError,
-  defineCommand,
 } from '../framework/index.ts';
 
 const migrateOptions = {

@@ -13,10 +13,10 @@ import {
 } from '@lockstep/server/internal/migration';
 import {
   type Answer,
-  type Context,
-  pluralize,
-  exitCodes,
   askYesNo,
+  type Context,
+  exitCodes,
+  pluralize,
   show,
   UsageError,
   warn,

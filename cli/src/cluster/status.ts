@@ -2,13 +2,13 @@ import type { MemberInfo, StatusResult } from '@lockstep/client';
 import type { Failures } from '@lockstep/client/internal';
 import {
   type Answer,
-  type Context,
-  pluralize,
-  describeFailure,
-  isUnanswered,
-  type HelpPlacement,
   type CommandDefinition,
+  type Context,
   defineCommand,
+  describeFailure,
+  type HelpPlacement,
+  isUnanswered,
+  pluralize,
   warn,
   withClient,
 } from '../framework/index.ts';
@@ -65,7 +65,9 @@ async function statusOf(context: Context, checked: CheckedCluster): Promise<Answ
       rows.length === 0 ? [] : [{ head, rows: rows.map(cells) }, ...rows.flatMap(errorLines)],
     warnings: [
       ...foreignRows.map(({ endpoint }) => `${endpoint}: ${foreignEndpointText(checked)}`),
-      ...splitBrainWarnings(rows.map(({ endpoint, status }) => [endpoint, status.header.clusterId])),
+      ...splitBrainWarnings(
+        rows.map(({ endpoint, status }) => [endpoint, status.header.clusterId]),
+      ),
     ],
     notes: absentNotes(checked),
     exitCode,
@@ -104,7 +106,11 @@ export interface ResponderIds {
 }
 
 /** Returns true if a listed member has answered at an unlisted endpoint, so that it is checked anyway. */
-export function isMemberAlias(checked: CheckedCluster, endpoint: string, answered: ResponderIds): boolean {
+export function isMemberAlias(
+  checked: CheckedCluster,
+  endpoint: string,
+  answered: ResponderIds,
+): boolean {
   if (!checked.unlisted.includes(endpoint) || answered.clusterId !== checked.clusterId)
     return false;
   return checked.members.some(({ memberId }) => memberId === answered.memberId);

@@ -14,11 +14,11 @@ import {
 } from '@lockstep/editing';
 import {
   type Answer,
+  askYesNo,
   type Context,
-  coloursOf,
+  colorsOf,
   exitCodes,
   type Io,
-  askYesNo,
   printable,
   show,
   textOf,
@@ -87,7 +87,7 @@ async function showPlan(
   await show(context, {
     json: { changes: changes.map(shownChange) },
     text: [
-      ...retyped.map(({ key, how }) => `${coloursOf(io).yellow(`~ ${key}`)}: ${how}`),
+      ...retyped.map(({ key, how }) => `${colorsOf(io).yellow(`~ ${key}`)}: ${how}`),
       changes.length === 0 ? 'no differences' : description(plan),
     ],
   });
@@ -181,12 +181,12 @@ const signs = { add: '+', change: '~', delete: '-' } as const;
 
 /** Returns the key, and the old and the new value or their changed lines. */
 function differenceLines(io: Io, difference: Difference, keysOnly: boolean): string {
-  const { green, red, yellow } = coloursOf(io);
+  const { green, red, yellow } = colorsOf(io);
   const { type, current, target } = difference;
-  const colour = { add: green, change: yellow, delete: red }[type];
+  const color = { add: green, change: yellow, delete: red }[type];
   const lease = current === undefined || current.lease === '0' ? '' : ` (lease ${current.lease})`;
   const key = printable(keyIn(difference));
-  const rows = [colour(`${signs[type]} ${key}`) + lease];
+  const rows = [color(`${signs[type]} ${key}`) + lease];
   if (!keysOnly) rows.push(...valueRows(io, current?.valueBytes, target?.value));
   return `${rows.join('\n')}\n`;
 }

@@ -1,4 +1,4 @@
-import { type Context, printableText, UsageError, defineCommand } from '../framework/index.ts';
+import { type Context, defineCommand, printableText, UsageError } from '../framework/index.ts';
 import { type ApplyOptions, applyOptions, checkApplyOptions, guardHelp } from './apply-options.ts';
 import { erase } from './erase.ts';
 import { exportCommand } from './export.ts';

@@ -3,7 +3,13 @@ import { accessSync, constants, type Dirent, readdirSync, type Stats, statSync }
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { reservedStart } from '@lockstep/client/internal';
-import { shortList, type RequestLimits, type Target, type TargetPair, valueBytesMax } from '@lockstep/editing';
+import {
+  type RequestLimits,
+  shortList,
+  type Target,
+  type TargetPair,
+  valueBytesMax,
+} from '@lockstep/editing';
 import { directoriesOf, nameFault } from '../files/file-names.ts';
 import { printable, printableText, textOf, UsageError } from '../framework/index.ts';
 

@@ -1,12 +1,12 @@
 import type { Client, KeyHistory, Selector } from '@lockstep/client';
 import {
-  pluralize,
-  exitCodes,
   askYesNo,
+  defineCommand,
+  exitCodes,
+  pluralize,
   printable,
   printableText,
   UsageError,
-  defineCommand,
   withClient,
 } from '../framework/index.ts';
 
@@ -52,7 +52,7 @@ lockstep erase app/password --yes`,
     const { KeyHistory } = await import('@lockstep/client');
     return withClient(context, async (client) => {
       const history = new KeyHistory(client);
-      if (options.prefix === true) await refuseNeighbours(history, key);
+      if (options.prefix === true) await refuseNeighbors(history, key);
       const hint = options.prefix === true ? '' : ' (to treat it as a prefix, add --prefix)';
       // The compaction can cost other keys their history.
       if ((await knownKeyIn(history, selector)) === undefined)
@@ -84,17 +84,17 @@ async function knownKeyIn(
   return events[0]?.kv.keyBytes;
 }
 
-/** @throws Error if the prefix `web` selects both the folder `web/` and a neighbour such as `web-eu/`. */
-async function refuseNeighbours(history: KeyHistory, prefix: string): Promise<void> {
+/** @throws Error if the prefix `web` selects both the folder `web/` and a neighbor such as `web-eu/`. */
+async function refuseNeighbors(history: KeyHistory, prefix: string): Promise<void> {
   const folder = `${prefix}/`;
   if (prefix.endsWith('/') || (await knownKeyIn(history, { prefix: folder })) === undefined) return;
   // "0" sorts right after "/", and UTF-8 never contains the byte 0xff.
   const before = { key: `${prefix}\0`, rangeEnd: folder };
   const after = { key: `${prefix}0`, rangeEnd: Buffer.from([...Buffer.from(prefix), 0xff]) };
-  const neighbour = (await knownKeyIn(history, before)) ?? (await knownKeyIn(history, after));
-  if (neighbour === undefined) return;
+  const neighbor = (await knownKeyIn(history, before)) ?? (await knownKeyIn(history, after));
+  if (neighbor === undefined) return;
   throw new Error(
-    `nothing was erased: ${printableText(prefix)} matches the folder ${printableText(folder)}, but also ${printable(neighbour)}; to select only the folder, add a trailing "/"`,
+    `nothing was erased: ${printableText(prefix)} matches the folder ${printableText(folder)}, but also ${printable(neighbor)}; to select only the folder, add a trailing "/"`,
   );
 }
 

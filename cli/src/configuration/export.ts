@@ -1,5 +1,5 @@
 import { documentFormats, formatOf } from '@lockstep/editing/formats';
-import { UsageError, defineCommand } from '../framework/index.ts';
+import { defineCommand, UsageError } from '../framework/index.ts';
 import { envChoices, envOptions } from './env-options.ts';
 
 export const exportCommand = defineCommand({

@@ -1,5 +1,12 @@
 import type { ChangesReply } from '@lockstep/client';
-import { exitCodes, shellWord, show, defineCommand, wholeNumber, withClient } from '../framework/index.ts';
+import {
+  defineCommand,
+  exitCodes,
+  shellWord,
+  show,
+  wholeNumber,
+  withClient,
+} from '../framework/index.ts';
 import { revertOperands } from './apply-options.ts';
 
 export const history = defineCommand({

@@ -2,7 +2,7 @@ import { createReadStream } from 'node:fs';
 import type { Client } from '@lockstep/client';
 import { DocumentError, folderPrefix, foldersAbove } from '@lockstep/client/internal';
 import { noLease } from '@lockstep/client/protocol';
-import { type Comparison, shortList, readLimits, withValues } from '@lockstep/editing';
+import { type Comparison, readLimits, shortList, withValues } from '@lockstep/editing';
 import type { DocumentFormat } from '@lockstep/editing/formats';
 import { DocumentFile, fileBytesMax } from '@lockstep/editing/read';
 import {
@@ -107,7 +107,10 @@ export async function importDirectory(
   const { path, deletes } = source;
   const prefix = folderPrefix(source.prefix);
   return apply(context, options, async (client, note) => {
-    const directory = new Directory(path, prefix, { ...reading, capacity: await readLimits(client) });
+    const directory = new Directory(path, prefix, {
+      ...reading,
+      capacity: await readLimits(client),
+    });
     if (directory.skipped.length > 0) {
       const names = directory.skipped.map(printableText);
       warn(context.io, `skipped ${shortList(names, ', ')}`);

@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs';
 import type { shapeName as storedName } from '@lockstep/client/internal';
 import { documentFormats, formatOf } from '@lockstep/editing/formats';
-import { printableText, UsageError, defineCommand } from '../framework/index.ts';
+import { defineCommand, printableText, UsageError } from '../framework/index.ts';
 import { applyOptions, checkApplyOptions, guardHelp } from './apply-options.ts';
 
 /** A type-checked copy, so that startup doesn't have to load the client. */

@@ -1,7 +1,7 @@
 import { type Client, DeniedError, KeyHistory, type WatchEvent } from '@lockstep/client';
 import { folderPrefix, foldersAbove } from '@lockstep/client/internal';
 import { schemaKeyStart } from '@lockstep/client/protocol';
-import { type Comparison, keyIn, shortList, type Range } from '@lockstep/editing';
+import { type Comparison, keyIn, type Range, shortList } from '@lockstep/editing';
 import { ForgottenError, revertComparison } from '@lockstep/editing/moves';
 import { type Context, printable, printableText, withClient } from '../framework/index.ts';
 import { apply } from './apply.ts';
@@ -61,7 +61,11 @@ function isViolation(error: unknown): error is Error {
 }
 
 /** Returns how to reset the schemas that have changed since the moment, together with their values; otherwise ''. */
-async function schemaRevertHint(client: Client, given: string, moment: number | Date): Promise<string> {
+async function schemaRevertHint(
+  client: Client,
+  given: string,
+  moment: number | Date,
+): Promise<string> {
   const revisionsSince = async (range: Range): Promise<number[]> => {
     const options = { keysOnly: true, limit: 100_000 };
     const { events } = await new KeyHistory(client).changes(range, options).catch((error) => {

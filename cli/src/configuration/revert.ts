@@ -1,4 +1,4 @@
-import { UsageError, defineCommand, wholeNumber } from '../framework/index.ts';
+import { defineCommand, UsageError, wholeNumber } from '../framework/index.ts';
 import { applyOptions, checkApplyOptions, guardHelp } from './apply-options.ts';
 import { pastTime } from './past-time.ts';
 import type { RevertPoint } from './revert-keys.ts';
@@ -52,7 +52,11 @@ lockstep revert config/ --at 2h --dry-run`,
   },
 });
 
-function revertPointOf(rev: string | undefined, at: string | undefined, change: string | undefined): RevertPoint {
+function revertPointOf(
+  rev: string | undefined,
+  at: string | undefined,
+  change: string | undefined,
+): RevertPoint {
   if ([rev, at, change].filter((one) => one !== undefined).length !== 1) {
     throw new UsageError('specify exactly one of --rev, --at or --change');
   }

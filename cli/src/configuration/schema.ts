@@ -1,11 +1,11 @@
 import type { Client, PutReply } from '@lockstep/client';
 import {
+  defineCommand,
   group,
   printable,
   printableText,
   readFileArgument,
   UsageError,
-  defineCommand,
   warn,
   withClient,
 } from '../framework/index.ts';

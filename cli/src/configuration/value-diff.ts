@@ -1,6 +1,6 @@
 import type { WatchEvent } from '@lockstep/client';
 import { describedFolder } from '@lockstep/client/internal';
-import { coloursOf, type Io, printable, printableText, textOf } from '../framework/index.ts';
+import { colorsOf, type Io, printable, printableText, textOf } from '../framework/index.ts';
 
 const charactersMax = 100;
 const changedLinesMax = 10;
@@ -16,7 +16,7 @@ export interface ChangedLines {
 /** Returns a change in the history: its revision, time and author, and its values. */
 export function changeLines(io: Io, event: WatchEvent, keysOnly: boolean): string {
   const { kv, prevKv, type, revision } = event;
-  const { bold } = coloursOf(io);
+  const { bold } = colorsOf(io);
   const what = type === 'delete' ? 'deleted' : kv.version === 1 ? 'created' : 'changed';
   const value = type === 'delete' ? undefined : kv.valueBytes;
   const { writtenAt, author } = kv;
@@ -41,7 +41,7 @@ export function valueRows(
   before: Uint8Array | undefined,
   after: Uint8Array | undefined,
 ): string[] {
-  const { green, red } = coloursOf(io);
+  const { green, red } = colorsOf(io);
   const hasBoth = before !== undefined && after !== undefined;
   const items = hasBoth ? changedItems(before, after) : undefined;
   if (items !== undefined)

@@ -1,9 +1,5 @@
 import { type Client, Maintenance } from '@lockstep/client';
 import { Election, type Leader, type Term } from '@lockstep/election';
-import { hold, NotFree, reasonOf, waitAndHold } from '../locks/hold.ts';
-import type { LockTimes } from '../locks/lock-times.ts';
-import { stayInQueue } from '../locks/stay-in-queue.ts';
-import { StoreWait } from '../locks/store-wait.ts';
 import {
   type Answer,
   type Context,
@@ -12,6 +8,10 @@ import {
   untilStopped,
   type WaitTime,
 } from '../framework/index.ts';
+import { hold, NotFree, reasonOf, waitAndHold } from '../locks/hold.ts';
+import type { LockTimes } from '../locks/lock-times.ts';
+import { stayInQueue } from '../locks/stay-in-queue.ts';
+import { StoreWait } from '../locks/store-wait.ts';
 
 interface Candidate {
   readonly name: string;

@@ -1,6 +1,12 @@
+import {
+  defineCommand,
+  operandsOf,
+  ourIdentity,
+  UsageError,
+  waitTime,
+} from '../framework/index.ts';
 import { checkedOperands } from '../locks/acquire-options.ts';
 import { lockTimes } from '../locks/lock-times.ts';
-import { operandsOf, ourIdentity, UsageError, defineCommand, waitTime } from '../framework/index.ts';
 
 export const elect = defineCommand({
   usage: 'elect <name> [value] [command...]',

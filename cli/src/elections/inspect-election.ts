@@ -1,6 +1,6 @@
 import type { ElectionCandidate, ElectionState } from '@lockstep/election';
+import { defineCommand, printable, withClient } from '../framework/index.ts';
 import { holderCell, holderName } from '../locks/holder-name.ts';
-import { printable, defineCommand, withClient } from '../framework/index.ts';
 
 export const inspectElection = defineCommand({
   usage: 'election <name>',

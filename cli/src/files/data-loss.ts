@@ -36,7 +36,8 @@ export function hasLostData(
 export function emptiedFolder(before: Source | undefined, now: Source): string | undefined {
   return Object.entries(now.folders).find(
     ([folder, filling]) =>
-      contentLevels.indexOf(filling) < contentLevels.indexOf(before?.folders[folder] ?? 'leased keys'),
+      contentLevels.indexOf(filling) <
+      contentLevels.indexOf(before?.folders[folder] ?? 'leased keys'),
   )?.[0];
 }
 

@@ -1,7 +1,7 @@
 import { documentFormats } from '@lockstep/editing/formats';
 import { envChoices, envOptions } from '../configuration/env-options.ts';
+import { defineCommand, operandsOf, UsageError } from '../framework/index.ts';
 import { hookOptions, hookPolicy } from '../hook/hook-options.ts';
-import { operandsOf, UsageError, defineCommand } from '../framework/index.ts';
 
 export const files = defineCommand({
   usage: 'files <prefix> <path> [command...]',

@@ -18,15 +18,12 @@ import {
   isValue,
   type Layout,
   layeredValues,
-  shortList,
   type NamedValue,
   namedValue,
+  shortList,
   typeWarning,
 } from '@lockstep/editing';
 import type { FileOptions, Shape } from '@lockstep/editing/write';
-import { HookCommand } from '../hook/hook-command.ts';
-import type { HookPolicy } from '../hook/hook-options.ts';
-import { type Run, RunQueue } from '../hook/run-queue.ts';
 import { signalCode } from '../framework/child-process.ts';
 import {
   type Context,
@@ -40,9 +37,12 @@ import {
   untilStopped,
   warn,
 } from '../framework/index.ts';
+import { HookCommand } from '../hook/hook-command.ts';
+import type { HookPolicy } from '../hook/hook-options.ts';
+import { type Run, RunQueue } from '../hook/run-queue.ts';
 import {
-  emptiedFolder,
   type ContentLevel,
+  emptiedFolder,
   hasLostData,
   isOtherHistory,
   type Source,

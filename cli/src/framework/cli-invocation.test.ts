@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { cliInvocation } from './cli-invocation.ts';
 
-test("suggestions name the CLI so that another shell can find it", (t) => {
+test('suggestions name the CLI so that another shell can find it', (t) => {
   const root = mkdtempSync(join(tmpdir(), 'lockstep-'));
   t.after(() => rmSync(root, { recursive: true }));
   const at = (path: string) => join(root, path);

@@ -179,9 +179,18 @@ interface Group {
 }
 
 /** A list, or a list for each heading in the help. */
-export type CommandDefinitions = CommandDefinition[] | Readonly<Record<string, readonly CommandDefinition[]>>;
+export type CommandDefinitions =
+  | CommandDefinition[]
+  | Readonly<Record<string, readonly CommandDefinition[]>>;
 
-export function group({ name, summary, place, description, hasHelpCommand, commands }: Group): CommandDefinition {
+export function group({
+  name,
+  summary,
+  place,
+  description,
+  hasHelpCommand,
+  commands,
+}: Group): CommandDefinition {
   return (parent, program) => {
     const command = parent.command(name).summary(summary).description(description);
     placements.set(command, place);
@@ -191,8 +200,14 @@ export function group({ name, summary, place, description, hasHelpCommand, comma
   };
 }
 
-export function addCommands(parent: Command, commands: CommandDefinitions, program: ProgramHooks): void {
-  for (const [heading, list] of Object.entries(Array.isArray(commands) ? { '': commands } : commands)) {
+export function addCommands(
+  parent: Command,
+  commands: CommandDefinitions,
+  program: ProgramHooks,
+): void {
+  for (const [heading, list] of Object.entries(
+    Array.isArray(commands) ? { '': commands } : commands,
+  )) {
     if (heading !== '') parent.commandsGroup(heading);
     for (const add of list) add(parent, program);
   }

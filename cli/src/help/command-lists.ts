@@ -35,7 +35,8 @@ export function commandsTopic(program: Command): string {
   const nameOf = (command: Command): string => pathOf(command).join(' ');
   const names = sections.flatMap(([, commands]) => commands.map(nameOf));
   const width = Math.max(...names.map((name) => name.length));
-  const rowOf = (command: Command): string => `  ${nameOf(command).padEnd(width)}  ${command.summary()}\n`;
+  const rowOf = (command: Command): string =>
+    `  ${nameOf(command).padEnd(width)}  ${command.summary()}\n`;
   return [
     'All lockstep commands. Each has its own help, for example "lockstep reboot init --help".\n',
     ...sections.map(([heading, commands]) => `${heading}\n${commands.map(rowOf).join('')}`),
@@ -45,7 +46,8 @@ export function commandsTopic(program: Command): string {
 
 /** Lists the subcommands for an error message, truncating a long list. */
 export function validCommands({ commands }: Command): string {
-  const names = (commands: readonly Command[]): string => commands.map((one) => one.name()).join(', ');
+  const names = (commands: readonly Command[]): string =>
+    commands.map((one) => one.name()).join(', ');
   const first = commands.filter(isFirst);
   return first.length === 0
     ? `valid commands are ${names(commands)}`

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
-import { exitCodes, programOf, UsageError, defineCommand } from '../framework/index.ts';
-import { topics } from './topics.ts';
+import { defineCommand, exitCodes, programOf, UsageError } from '../framework/index.ts';
 import { validCommands } from './command-lists.ts';
+import { topics } from './topics.ts';
 
 export const helpCommands = [
   defineCommand({

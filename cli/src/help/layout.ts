@@ -17,7 +17,10 @@ type Row = readonly [term: string, description: string];
 function listOfCommands(command: Command, help: Help): string {
   const sections =
     command.parent === null ? firstSections(command) : groupSections(help.visibleCommands(command));
-  const commandRow = (subcommand: Command): Row => [termOf(subcommand), help.subcommandDescription(subcommand)];
+  const commandRow = (subcommand: Command): Row => [
+    termOf(subcommand),
+    help.subcommandDescription(subcommand),
+  ];
   const commandWidth = widthOf([...sections.values()].flat().map(commandRow));
   const options = command.options
     .filter(({ hidden }) => !hidden)
@@ -29,7 +32,9 @@ function listOfCommands(command: Command, help: Help): string {
   return [
     `Usage: ${help.commandUsage(command)}\n`,
     `${help.boxWrap(command.description(), help.helpWidth ?? 80)}\n`,
-    ...[...sections].flatMap(([heading, subcommands]) => list(heading, subcommands.map(commandRow), commandWidth)),
+    ...[...sections].flatMap(([heading, subcommands]) =>
+      list(heading, subcommands.map(commandRow), commandWidth),
+    ),
     ...list('Global options:', options, widthOf(options)),
   ].join('\n');
 }

@@ -27,7 +27,7 @@ test('RunQueue waits until there was no change for the time to settle', async ()
   assert.ok(performance.now() - start >= 59);
 });
 
-test("RunQueue returns an item even while changes keep arriving", async () => {
+test('RunQueue returns an item even while changes keep arriving', async () => {
   const queue = new RunQueue<number>({ settleMs: 20, retries: false });
   let run: Run<number> | undefined;
   const taking = queue.take().then((next) => {
@@ -63,7 +63,7 @@ test('RunQueue repeats a failed run with growing waits, or the newer item of the
   assert.equal(await queue.take(), undefined);
 });
 
-test("a full RunQueue drops failed runs, and otherwise waits for space", async () => {
+test('a full RunQueue drops failed runs, and otherwise waits for space', async () => {
   const dropped: string[] = [];
   const queue = new RunQueue<string>(noDelay, (item) => dropped.push(item));
   const large = 5 * 1024 * 1024;

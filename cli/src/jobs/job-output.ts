@@ -7,8 +7,8 @@ import {
   remarkOn,
   subjectOf,
 } from '@lockstep/election/internal';
-import { holderName } from '../locks/holder-name.ts';
 import { type Answer, exitCodes, printableText } from '../framework/index.ts';
+import { holderName } from '../locks/holder-name.ts';
 
 /** A run that is due for longer than this is shown as late. */
 const lateAfterMs = 10_000;

@@ -3,9 +3,9 @@ import type { JobStatus } from '@lockstep/election';
 import {
   type Answer,
   type Context,
+  defineCommand,
   printableText,
   UsageError,
-  defineCommand,
   warn,
   withClient,
 } from '../framework/index.ts';

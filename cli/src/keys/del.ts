@@ -1,10 +1,10 @@
 import type { Client, RangeReply, WatchSelector } from '@lockstep/client';
 import {
+  askYesNo,
+  defineCommand,
   exitCodes,
   type Io,
-  askYesNo,
   printable,
-  defineCommand,
   warn,
   withClient,
 } from '../framework/index.ts';

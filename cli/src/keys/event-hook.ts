@@ -5,10 +5,17 @@ import {
   type WatchEvent,
   type WatchRequest,
 } from '@lockstep/client';
+import {
+  type Context,
+  exitCodes,
+  type Io,
+  printable,
+  untilStopped,
+  warn,
+} from '../framework/index.ts';
 import { HookCommand } from '../hook/hook-command.ts';
 import type { HookPolicy } from '../hook/hook-options.ts';
 import { RunQueue } from '../hook/run-queue.ts';
-import { type Context, exitCodes, type Io, printable, untilStopped, warn } from '../framework/index.ts';
 import { eventEnvironment } from './event-environment.ts';
 import { warnIfReplaced } from './replaced-store.ts';
 

@@ -1,6 +1,7 @@
 import type { Client, KeyValue, RangeReply, WatchSelector } from '@lockstep/client';
 import {
   type Context,
+  defineCommand,
   exitCodes,
   print,
   printable,
@@ -8,7 +9,6 @@ import {
   type Table,
   UsageError,
   untilStopped,
-  defineCommand,
   warn,
   withClient,
 } from '../framework/index.ts';

@@ -6,8 +6,8 @@ import type {
   SortOrder,
   SortTarget,
 } from '@lockstep/client';
-import { leaseId } from '../leases/lease-id.ts';
 import { type OptionsOf, UsageError, wholeNumber } from '../framework/index.ts';
+import { leaseId } from '../leases/lease-id.ts';
 import { selectionOptions } from './selection.ts';
 
 export const putOptions = {

@@ -1,5 +1,5 @@
 import type { Client, PutReply } from '@lockstep/client';
-import { type Context, UsageError, defineCommand, warn, withClient } from '../framework/index.ts';
+import { type Context, defineCommand, UsageError, warn, withClient } from '../framework/index.ts';
 import { del } from './del.ts';
 import { get } from './get.ts';
 import { checkedPutOptions, putOptions } from './key-options.ts';

@@ -1,5 +1,5 @@
 import type { DeleteReply, KeyValue, PutReply, RangeReply, WatchBatch } from '@lockstep/client';
-import { coloursOf, type Io, lines } from '../framework/index.ts';
+import { colorsOf, type Io, lines } from '../framework/index.ts';
 import type { GetOptions } from './key-options.ts';
 
 /** Returns the raw key and the raw value, each on a line. */
@@ -31,7 +31,7 @@ export function watchLines(
   { events }: Pick<WatchBatch, 'events'>,
   keysOnly = false,
 ): Uint8Array {
-  const { green, red } = coloursOf(io);
+  const { green, red } = colorsOf(io);
   const one = (kv: KeyValue): Uint8Array => (keysOnly ? lines([kv.keyBytes]) : pairLines(kv));
   return Buffer.concat(
     events.flatMap(({ type, kv, prevKv }) => [

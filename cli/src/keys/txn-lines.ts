@@ -10,8 +10,8 @@ import {
 } from '@lockstep/client';
 import { arrayFromBytes, type ByteString } from '@lockstep/client/protocol';
 import { Command, CommanderError } from 'commander';
-import { leaseId } from '../leases/lease-id.ts';
 import { addOptions, UsageError } from '../framework/index.ts';
+import { leaseId } from '../leases/lease-id.ts';
 import {
   checkedPutOptions,
   type DelOptions,
@@ -23,7 +23,7 @@ import {
   rangeOptions,
 } from './key-options.ts';
 import { type SelectionOptions, selection } from './selection.ts';
-import { goString, displayText, skipBlanks, words } from './txn-words.ts';
+import { displayText, goString, skipBlanks, words } from './txn-words.ts';
 
 /** An operation, with the options that determine how its result is printed. */
 export type Step =

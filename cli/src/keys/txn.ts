@@ -6,7 +6,14 @@ import type {
   RangeOutcome,
   TxnOutcome,
 } from '@lockstep/client';
-import { type Answer, type Context, lines, print, UsageError, withClient } from '../framework/index.ts';
+import {
+  type Answer,
+  type Context,
+  lines,
+  print,
+  UsageError,
+  withClient,
+} from '../framework/index.ts';
 import { deleteLines, getLines, omissionNotes, putLines } from './reply-lines.ts';
 import { parseCompare, parseStep, type Step } from './txn-lines.ts';
 

@@ -1,19 +1,19 @@
 import type { Client, WatchRequest } from '@lockstep/client';
-import { hookOptions, hookPolicy } from '../hook/hook-options.ts';
 import {
   type Context,
+  defineCommand,
   exitCodes,
   type OptionsOf,
+  rawArgsOf,
   repeated,
   show,
   splitCommand,
-  rawArgsOf,
   UsageError,
   untilStopped,
-  defineCommand,
   warn,
   wholeNumber,
 } from '../framework/index.ts';
+import { hookOptions, hookPolicy } from '../hook/hook-options.ts';
 import { warnIfReplaced } from './replaced-store.ts';
 import { watchLines } from './reply-lines.ts';
 import { isFolderName, selection, selectionOptions } from './selection.ts';

@@ -2,11 +2,11 @@ import type { Client } from '@lockstep/client';
 import {
   type Answer,
   type Context,
+  defineCommand,
   exitCodes,
   group,
   show,
   UsageError,
-  defineCommand,
   wholeNumber,
   withClient,
 } from '../framework/index.ts';

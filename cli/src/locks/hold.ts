@@ -5,6 +5,7 @@ import { Guardian } from '@lockstep/client/internal/node';
 import type { Lock } from '@lockstep/locks';
 import { detectLoss } from '@lockstep/locks/internal';
 import { signalCode } from '../framework/child-process.ts';
+import { cliScript } from '../framework/cli-invocation.ts';
 import {
   type Context,
   describeFailure,
@@ -16,11 +17,10 @@ import {
   warn,
   withClient,
 } from '../framework/index.ts';
-import { cliScript } from '../framework/cli-invocation.ts';
-import { AlreadyStarted, type FirstStart } from './once-within.ts';
 import { onHangUp } from './hang-up.ts';
-import { LockedCommand, type HeldKind, lockEnvironment } from './locked-command.ts';
 import { GraceWindow } from './lock-times.ts';
+import { type HeldKind, LockedCommand, lockEnvironment } from './locked-command.ts';
+import { AlreadyStarted, type FirstStart } from './once-within.ts';
 
 /** What happens when this process is asked to stop, or dies. */
 export interface StopHandling {
@@ -133,7 +133,11 @@ export async function hold(
   }
 }
 
-async function holdUntilStopped(context: Context, held: HeldLock, wrapper: StopHandling): Promise<number> {
+async function holdUntilStopped(
+  context: Context,
+  held: HeldLock,
+  wrapper: StopHandling,
+): Promise<number> {
   const { name, lock } = held;
   const stopped = new Promise<void>((resolve) => {
     wrapper.handle = () => resolve();

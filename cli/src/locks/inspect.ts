@@ -7,7 +7,7 @@ import type {
   SemaphoreState,
 } from '@lockstep/locks';
 import { inspectElection } from '../elections/inspect-election.ts';
-import { group, printable, type Table, defineCommand, withClient } from '../framework/index.ts';
+import { defineCommand, group, printable, type Table, withClient } from '../framework/index.ts';
 import { holderCell, holderName } from './holder-name.ts';
 
 export const inspect = group({

@@ -1,4 +1,11 @@
-import { durationMs, operandsOf, rawArgsOf, UsageError, defineCommand, warn } from '../framework/index.ts';
+import {
+  defineCommand,
+  durationMs,
+  operandsOf,
+  rawArgsOf,
+  UsageError,
+  warn,
+} from '../framework/index.ts';
 import {
   type AcquireRequest,
   acquireOptions,
@@ -6,9 +13,9 @@ import {
   checkedOperands,
   ttlDefault,
 } from './acquire-options.ts';
-import type { StartLimit } from './once-within.ts';
 import { holderName } from './holder-name.ts';
 import { inspect } from './inspect.ts';
+import type { StartLimit } from './once-within.ts';
 import { semaphore } from './semaphore.ts';
 import { unlock } from './unlock.ts';
 

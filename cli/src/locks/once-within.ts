@@ -152,7 +152,9 @@ export class FirstStart {
 
   failedToStart(error: string): Promise<void> {
     const host = this.#identity || processName();
-    return this.#writeHistory('failure', historyMsMax, (runs, call) => runs.refuse(host, error, call));
+    return this.#writeHistory('failure', historyMsMax, (runs, call) =>
+      runs.refuse(host, error, call),
+    );
   }
 
   async #runs(): Promise<CommandRuns> {

@@ -1,5 +1,12 @@
 import type { SemaphoreState } from '@lockstep/locks';
-import { group, operandsOf, printable, defineCommand, wholeNumber, withClient } from '../framework/index.ts';
+import {
+  defineCommand,
+  group,
+  operandsOf,
+  printable,
+  wholeNumber,
+  withClient,
+} from '../framework/index.ts';
 import { acquireOptions, acquireRequest, checkedOperands } from './acquire-options.ts';
 import { holderName } from './holder-name.ts';
 

@@ -15,7 +15,10 @@ export interface StartProblem {
 }
 
 /** Returns why a program cannot be started, or undefined if no problem is found. */
-export async function startProblemOf(program: string, env: Io['env']): Promise<StartProblem | undefined> {
+export async function startProblemOf(
+  program: string,
+  env: Io['env'],
+): Promise<StartProblem | undefined> {
   // Some systems have a `cd` executable, which has no effect.
   if (program === 'cd') {
     const text = `"cd" is a shell builtin; wrap the whole command line in sh -c '...'`;

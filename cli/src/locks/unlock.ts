@@ -1,12 +1,12 @@
 import type { Client } from '@lockstep/client';
 import type { FreeOutcome, LockHolder } from '@lockstep/locks';
 import {
+  askYesNo,
+  defineCommand,
   exitCodes,
   type Io,
-  askYesNo,
   ourIdentity,
   printableText,
-  defineCommand,
   warn,
   wholeNumber,
   withClient,

@@ -1,10 +1,10 @@
 import pc from 'picocolors';
 import type { Io } from '../framework/io.ts';
 
-export type Colours = ReturnType<typeof pc.createColors>;
+export type Colors = ReturnType<typeof pc.createColors>;
 
-/** Colours are disabled if standard output is not a terminal, and by NO_COLOR or TERM=dumb. */
-export function coloursOf({ stdout, env }: Io): Colours {
+/** Colors are disabled if standard output is not a terminal, and by NO_COLOR or TERM=dumb. */
+export function colorsOf({ stdout, env }: Io): Colors {
   const isEnabled = (env.NO_COLOR ?? '') === '' && env.TERM !== 'dumb';
   return pc.createColors(isEnabled && stdout.isTTY === true);
 }

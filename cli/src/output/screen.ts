@@ -31,12 +31,12 @@ export class Screen {
   }
 }
 
-/** Truncates a line to `columns` characters, not counting colour codes. */
+/** Truncates a line to `columns` characters, not counting color codes. */
 function truncate(line: string, columns: number): string {
   let remaining = columns;
   let text = '';
-  for (const [part, colour] of line.matchAll(partPattern)) {
-    if (colour !== undefined) text += part;
+  for (const [part, color] of line.matchAll(partPattern)) {
+    if (color !== undefined) text += part;
     else if (remaining > 1 || (remaining === 1 && text.length + part.length === line.length)) {
       text += part;
       remaining--;
@@ -48,5 +48,5 @@ function truncate(line: string, columns: number): string {
   return text;
 }
 
-// biome-ignore lint/suspicious/noControlCharactersInRegex: colour codes begin with ESC.
+// biome-ignore lint/suspicious/noControlCharactersInRegex: color codes begin with ESC.
 const partPattern = /(\x1b\[[\d;]*m)|[\s\S]/gu;

@@ -1,5 +1,5 @@
 import type { Io } from '../framework/io.ts';
-import { coloursOf } from './colors.ts';
+import { colorsOf } from './colors.ts';
 import { cellWidths, frameColumns, naturalWidths } from './column-widths.ts';
 
 /**
@@ -12,7 +12,7 @@ export async function table(
   rows: readonly (readonly string[])[],
 ): Promise<string> {
   const { default: Table } = await import('cli-table3');
-  const { bold } = coloursOf(io);
+  const { bold } = colorsOf(io);
   const draw = (
     cells: readonly (readonly string[])[],
     heading: readonly string[],

@@ -6,11 +6,11 @@ import {
 } from '@lockstep/reboot-coordinator/internal/description';
 import {
   type Answer,
+  defineCommand,
   exitCodes,
   printableText,
   show,
   untilStopped,
-  defineCommand,
   wholeNumber,
 } from '../framework/index.ts';
 import { operatorOf, withOperator } from './operator.ts';

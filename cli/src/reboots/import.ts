@@ -1,4 +1,4 @@
-import { repeated, defineCommand } from '../framework/index.ts';
+import { defineCommand, repeated } from '../framework/index.ts';
 
 export const importCommand = defineCommand({
   usage: 'import <from> <file>',

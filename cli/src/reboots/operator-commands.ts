@@ -6,18 +6,18 @@ import {
 } from '@lockstep/reboot-coordinator/internal/description';
 import {
   type Answer,
-  type Context,
-  pluralize,
   askYesNo,
+  type Context,
+  defineCommand,
   type OptionsOf,
+  pluralize,
   printableText,
   repeated,
   UsageError,
-  defineCommand,
   warn,
 } from '../framework/index.ts';
 import { withOperator } from './operator.ts';
-import { parseForOption, once } from './option-values.ts';
+import { once, parseForOption } from './option-values.ts';
 import { warnAfterResume, warnOfOtherPauses } from './resume-warnings.ts';
 
 const targetOptions = {
@@ -134,7 +134,9 @@ lockstep reboot now web-1 --reason 'CVE-2027-1234' --ignore-windows`,
       return { host, order, time: parseForOption(length) };
     },
     run: (context, { host, group, order, time }) =>
-      host === undefined ? rebootGroupNow(context, group, order) : rebootHostNow(context, host, order, time),
+      host === undefined
+        ? rebootGroupNow(context, group, order)
+        : rebootHostNow(context, host, order, time),
   }),
   defineCommand({
     usage: 'release <host>',
@@ -345,7 +347,8 @@ async function rebootHostNow(
     const known = status?.hosts.find((one) => one.id === id);
     const { paused, grant, whyNot = [] } = known ?? {};
     const failingCheck = known && redCheckOf(known);
-    if (failingCheck !== undefined && grant === undefined) await confirmUnhealthy(context, host, failingCheck);
+    if (failingCheck !== undefined && grant === undefined)
+      await confirmUnhealthy(context, host, failingCheck);
     await operator.now(id, reason, { ignoresWindows, ...time });
     const stops = ['version_blocked', 'breaker_open', 'canary'];
     for (const { message } of whyNot.filter(({ kind }) => stops.includes(kind)))

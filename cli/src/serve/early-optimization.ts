@@ -20,7 +20,7 @@ const delayMs = 2_000;
  * Makes V8 optimize request handling after hundreds of requests instead of thousands, which can
  * take hours on a quiet cluster. Call it once the server is ready.
  */
-export function optimiseEarly(): void {
+export function optimizeEarly(): void {
   const flag = flags[Number.parseInt(process.versions.v8, 10)];
   if (flag !== undefined) setTimeout(setFlagsFromString, delayMs, flag).unref();
 }

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { parseAddress, shellQuoted } from '@lockstep/client/internal/base';
+import { cliInvocation, cliScript } from '../framework/cli-invocation.ts';
 import { type Context, exitCodes, print, warn } from '../framework/index.ts';
 import { listenFault } from '../framework/listen-fault.ts';
-import { cliInvocation, cliScript } from '../framework/cli-invocation.ts';
 import type { PlannedMember } from './dev-members.ts';
 
 const restartMsMin = 1_000;

@@ -1,11 +1,11 @@
 import { resolve } from 'node:path';
 import { messageOf } from '@lockstep/client/internal/base';
 import type { ManagedHost } from '@lockstep/server/internal/start';
+import { type Io, warn } from '../framework/index.ts';
 import { readIfAny } from '../setup/host-changes.ts';
 import { recordMembership } from '../setup/membership-record.ts';
 import { pathsBelow } from '../setup/paths.ts';
 import { isMarked } from '../setup/settings-file.ts';
-import { type Io, warn } from '../framework/index.ts';
 
 /**
  * Returns undefined unless `init` or `join` wrote this configuration file. The first line is the

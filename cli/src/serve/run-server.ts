@@ -2,13 +2,13 @@ import { resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { shellQuoted } from '@lockstep/client/internal/base';
 import type { GatewayConfig, MemberConfig } from '@lockstep/server/internal/config';
-import { serveLiveness } from '../framework/liveness.ts';
-import { type Answer, type Context, exitCodes, type Io, warn } from '../framework/index.ts';
-import { onReload } from '../framework/on-reload.ts';
 import { cliInvocation } from '../framework/cli-invocation.ts';
+import { type Answer, type Context, exitCodes, type Io, warn } from '../framework/index.ts';
+import { serveLiveness } from '../framework/liveness.ts';
+import { onReload } from '../framework/on-reload.ts';
 import { SystemdNotifications } from '../systemd/notifications.ts';
 import { checkedGateway, checkedStart } from './check.ts';
-import { optimiseEarly } from './early-optimization.ts';
+import { optimizeEarly } from './early-optimization.ts';
 import { managedHostOf } from './managed-host.ts';
 import { type MemberOptions, readConfig } from './member-config.ts';
 import { createSelfSigned } from './self-signed.ts';
@@ -82,7 +82,7 @@ async function runUntilStopped<Server extends RunningServer>(
       const server = await Promise.race([start(), stopped]);
       // Do not wait for `start`: joining a cluster can take long, and no client is connected yet.
       if (server === 'stop') process.exit(exitCodes.ok);
-      void server.ready.then(optimiseEarly);
+      void server.ready.then(optimizeEarly);
       reload = () => void server.reloadCertificates();
       const { clientAddress, peerAddress } = server;
       // `dev` waits for this message.
@@ -130,7 +130,10 @@ function onStop(io: Io, stopping: AbortController): () => void {
   };
 }
 
-async function withinTime(kind: ServerPlan<RunningServer>['kind'], stop: Promise<void>): Promise<void> {
+async function withinTime(
+  kind: ServerPlan<RunningServer>['kind'],
+  stop: Promise<void>,
+): Promise<void> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
     const safe = kind === 'member' ? ' (its data is safe)' : '';

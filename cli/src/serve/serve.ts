@@ -1,5 +1,5 @@
 import { etcdFlagWords } from '@lockstep/server/internal/etcd-flags';
-import { type OptionRow, programOf, defineCommand, wholeNumber } from '../framework/index.ts';
+import { defineCommand, type OptionRow, programOf, wholeNumber } from '../framework/index.ts';
 import { planMembers } from './dev-members.ts';
 import type { MemberOptions } from './member-config.ts';
 import { serveFlags } from './serve-flags.ts';

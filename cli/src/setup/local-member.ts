@@ -11,10 +11,16 @@ import { createAuthority, type IssuedCertificate } from '../certificates/certifi
 import { type Context, isUnanswered, UsageError, withClient } from '../framework/index.ts';
 import { listenFault } from '../framework/listen-fault.ts';
 import { singleMemberConfig } from '../snapshots/restore.ts';
-import { type StoreAccess, contextOf } from './access.ts';
+import { contextOf, type StoreAccess } from './access.ts';
 import { adminAccess, adminFile, authorityIn, outdatedPassword } from './admin-file.ts';
-import { type HostChanges, type PlannedFile, publicMode, readIfAny, secretMode } from './host-changes.ts';
 import { dataDirOf, namesIn, prepareDataDir } from './data-directory.ts';
+import {
+  type HostChanges,
+  type PlannedFile,
+  publicMode,
+  readIfAny,
+  secretMode,
+} from './host-changes.ts';
 import {
   hasExited,
   isActive,
@@ -39,7 +45,13 @@ import {
   parseTlsSans,
   untilServed,
 } from './member-certificate.ts';
-import { addressIn, hasCustomSettings, nameIn, ownedByMember, settingsFile } from './member-files.ts';
+import {
+  addressIn,
+  hasCustomSettings,
+  nameIn,
+  ownedByMember,
+  settingsFile,
+} from './member-files.ts';
 import { newMembershipRecord, pastMembership } from './membership-record.ts';
 import type { Paths } from './paths.ts';
 import { assignment, isMarked, markerIn, markerOf } from './settings-file.ts';
@@ -236,7 +248,11 @@ function firstSettings(
 }
 
 /** Returns the files that the member and root use to authenticate each other. */
-function credentialFiles(paths: Paths, certificate: IssuedCertificate, password: string): PlannedFile[] {
+function credentialFiles(
+  paths: Paths,
+  certificate: IssuedCertificate,
+  password: string,
+): PlannedFile[] {
   const dropIn = [
     '# A new store requires this password from its first request.',
     '[Service]',
@@ -265,7 +281,10 @@ async function createCluster({ io }: Context, machine: Machine, file: string | u
   const dataDir = await dataDirOf(machine.paths);
   await prepareDataDir(machine, dataDir);
   // The service doesn't inherit this shell's environment.
-  const config = await singleMemberConfig({ ...io, env: {} }, { config: machine.paths.member, dataDir });
+  const config = await singleMemberConfig(
+    { ...io, env: {} },
+    { config: machine.paths.member, dataDir },
+  );
   if (file === undefined) return bootstrapCluster(config);
   const { restoreBackup } = await import('@lockstep/server/backup');
   const { walSegmentBytes: segmentBytes } = config;
@@ -300,7 +319,8 @@ export async function startMember(
       break;
     } catch (error) {
       if (error instanceof UnauthenticatedError) throw outdatedPassword(machine.paths, error);
-      if (!(error instanceof LockstepError) || !(error.retryable || isUnanswered(error))) throw error;
+      if (!(error instanceof LockstepError) || !(error.retryable || isUnanswered(error)))
+        throw error;
       if (Date.now() >= end || (await hasExited(machine, memberUnit))) {
         const log = await logOf(machine, memberUnit);
         throw new Error(

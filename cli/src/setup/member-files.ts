@@ -50,7 +50,9 @@ export function settingsFile(
   };
   const isOurs = isMarked(earlier) && hasCustomSettings(earlier);
   const kept = entriesIn(earlier).filter((entry) =>
-    isOurs ? markerIn(entry) === undefined : /^[^#\s]/.test(entry) && !packagedLines.includes(entry),
+    isOurs
+      ? markerIn(entry) === undefined
+      : /^[^#\s]/.test(entry) && !packagedLines.includes(entry),
   );
   const missing = Object.entries(defaults).filter(
     ([key]) => !isOurs && !kept.map(keyOf).includes(key),

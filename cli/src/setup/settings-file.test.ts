@@ -8,7 +8,7 @@ test('options with spaces, quotes and backslashes are read back unchanged', () =
   assert.deepEqual(splitWords(OPTIONS), words);
 });
 
-test("a value continues after a backslash and within quotes, as in systemd", () => {
+test('a value continues after a backslash and within quotes, as in systemd', () => {
   const text = '# not=this \\\nA=--group web \\\n  --zone 1\nB="one \\\ntwo\nthree"\nC=last';
   assert.deepEqual(variablesIn(text), {
     A: '--group web   --zone 1',

@@ -1,6 +1,6 @@
 import type { RevisionBump } from '@lockstep/server/backup';
 import type { MemberConfig } from '@lockstep/server/internal/config';
-import { pluralize, type Io, UsageError, defineCommand } from '../framework/index.ts';
+import { defineCommand, type Io, pluralize, UsageError } from '../framework/index.ts';
 
 export const bumpOption = {
   '--bump-revision <count>':

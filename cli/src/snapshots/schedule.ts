@@ -4,18 +4,23 @@ import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Maintenance } from '@lockstep/client';
 import pRetry from 'p-retry';
-import { serveLiveness } from '../framework/liveness.ts';
 import {
   type Context,
-  pluralize,
   exitCodes,
+  pluralize,
   show,
   warn,
   withClient,
   withPassword,
 } from '../framework/index.ts';
+import { serveLiveness } from '../framework/liveness.ts';
 import { byteCount, hexHash } from './byte-count.ts';
-import { deleteOld, scheduledBackups, backupNamePattern, backupsWithLostWrites } from './retention.ts';
+import {
+  backupNamePattern,
+  backupsWithLostWrites,
+  deleteOld,
+  scheduledBackups,
+} from './retention.ts';
 import {
   confirmSaved,
   NoRoomError,

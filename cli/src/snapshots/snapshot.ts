@@ -1,4 +1,4 @@
-import { durationMs, group, defineCommand, wholeNumber, withPassword } from '../framework/index.ts';
+import { defineCommand, durationMs, group, wholeNumber, withPassword } from '../framework/index.ts';
 import { byteCount, hexHash } from './byte-count.ts';
 import { restore } from './restore.ts';
 

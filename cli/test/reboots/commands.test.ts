@@ -131,7 +131,7 @@ describe('groups and fleet', () => {
     assert.match(await printed(member, 'history', '--group', 'old'), /group removed {2}old/);
   });
 
-  test("an unreadable record halts the fleet until the suggested command removes it", async () => {
+  test('an unreadable record halts the fleet until the suggested command removes it', async () => {
     const keys = new FleetKeys();
     await member.client.put(keys.host('bad'), '{"id":"bad"}');
     await member.client.put(keys.group('odd'), 'no policy');

@@ -35,7 +35,7 @@ async function json(member: MemberWithCli, ...args: string[]): Promise<unknown> 
   return JSON.parse(await printed(member, ...args, '-w', 'json'));
 }
 
-describe("operator requests and history", () => {
+describe('operator requests and history', () => {
   const member = new MemberWithCli();
 
   async function entries(...args: string[]): Promise<HistoryEntry[]> {
@@ -353,7 +353,7 @@ describe('a fleet that is not patched', () => {
     assert.match(await answer('--group', 'web'), /^0 patched/);
   });
 
-  test("now warns about an unhealthy host, and takes either a host or a group", async () => {
+  test('now warns about an unhealthy host, and takes either a host or a group', async () => {
     assert.match(
       (await reboot('now', 'd1')).stderr,
       /d1 is failing a check, so it will reboot even if/,
@@ -368,7 +368,7 @@ describe('a fleet that is not patched', () => {
     assert.match((await reboot('now', '--group', 'wbe')).stderr, /unknown group "wbe"/);
   });
 
-  test("now lists the hosts in a group that it skips", async () => {
+  test('now lists the hosts in a group that it skips', async () => {
     await writeHost(member.client, { id: 'w2', group: 'web', ...holding('7', 'verifying') });
     assert.match((await reboot('now', '--group', 'web')).stderr, /skipped w2/);
   });

@@ -61,7 +61,7 @@ describe('reboots of a store that requires a login', () => {
     }
   });
 
-  test("reboot serve waits for its user to get permissions, and then sends the rows since its start", async (t) => {
+  test('reboot serve waits for its user to get permissions, and then sends the rows since its start', async (t) => {
     const root = new Client({
       endpoints: member.env.LOCKSTEP_ENDPOINTS ?? '',
       auth: { name: 'root', password: 'secret' },

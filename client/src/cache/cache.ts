@@ -16,7 +16,7 @@ import {
 import { checkedOptions, checkedValues, type OptionRules, rule } from '../options/option-rules.ts';
 import { warn, warnOnce } from '../options/option-warnings.ts';
 import type { CacheOrigin } from '../space/space.ts';
-import { type DecodeOptions, tryDecode, isShapeKey, type SpaceRange } from '../space/space-keys.ts';
+import { type DecodeOptions, isShapeKey, type SpaceRange, tryDecode } from '../space/space-keys.ts';
 import { describeFailures, type Failures, unavailable } from '../transport/connection-failures.ts';
 import { type LockFilterOption, lockFilter } from '../watch/lock-filter.ts';
 import { RevisionWaiters } from '../watch/revision-waiters.ts';
@@ -504,9 +504,7 @@ function warnOfFolderName(range: Selector): void {
 }
 
 function warnOfLoss({ isFirst, events }: KeyChanges): void {
-  const lost = isFirst
-    ? events.filter(({ type, kv }) => type === 'delete' && !isShapeKey(kv))
-    : [];
+  const lost = isFirst ? events.filter(({ type, kv }) => type === 'delete' && !isShapeKey(kv)) : [];
   if (lost.length === 0) return;
   warn(
     `the store was restored or lost its data, so a LiveCache dropped ${lost.length} of its keys, including ${lost[0]?.key}`,

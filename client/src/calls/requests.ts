@@ -10,7 +10,7 @@ import {
   requestLimits,
 } from '@lockstep/client/protocol';
 import { callFault, traceCall, traceEnd } from '#platform';
-import { inMicrotask, type Clock, onAbort } from '../base/clock.ts';
+import { type Clock, inMicrotask, onAbort } from '../base/clock.ts';
 import { backoffMs } from '../base/durations.ts';
 import { checkDeadline, DeadlineTimers } from '../base/timeout.ts';
 import { TransientMap } from '../base/transient-map.ts';
@@ -29,7 +29,7 @@ import {
 import { describeFailures, type Failures, unavailable } from '../transport/connection-failures.ts';
 import type { TransportEnd } from '../transport/transport.ts';
 import { type Call, type CallOptions, frameOf, isTooLarge, newCall } from './call.ts';
-import { RequestSequence, type RequestNumber } from './exactly-once.ts';
+import { type RequestNumber, RequestSequence } from './exactly-once.ts';
 
 export interface RequestSettings {
   readonly callTimeoutMs: number;
@@ -203,7 +203,7 @@ export class Requests {
     return this.#inFlight.values();
   }
 
-  /** Ignores unknown ids: the call was cancelled or has timed out. */
+  /** Ignores unknown ids: the call was canceled or has timed out. */
   reply(id: number, result: unknown, error: unknown): void {
     const call = this.#inFlight.get(id);
     if (call === undefined) return;
@@ -346,7 +346,10 @@ export class Requests {
       return;
     }
     this.#settle(call);
-    if (!call.idempotent && (error.ambiguous || (call.uncertain && inconclusiveCodes.has(error.code)))) {
+    if (
+      !call.idempotent &&
+      (error.ambiguous || (call.uncertain && inconclusiveCodes.has(error.code)))
+    ) {
       const message = `${call.method}: ${error.message}; it may or may not have taken effect`;
       call.reject(new AmbiguousError(message, error));
     } else call.reject(error);

@@ -76,10 +76,10 @@ export class Channel {
     this.#buffered.length = 0;
   }
 
-  /** @param isCancelled see {@link Transport.close}. */
-  close(isCancelled?: boolean): void {
+  /** @param isCanceled see {@link Transport.close}. */
+  close(isCanceled?: boolean): void {
     this.#timeout.cancel();
     this.#buffered.length = 0;
-    this.transport.close(isCancelled);
+    this.transport.close(isCanceled);
   }
 }

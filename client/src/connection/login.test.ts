@@ -136,7 +136,7 @@ test('a function returns the credentials of each login; its error is that of the
   assert.deepEqual(rig.take(), [{ token: 'v' }], 'does not use the old token');
 });
 
-test("after a rejected login, new credentials from a callback are used immediately", async () => {
+test('after a rejected login, new credentials from a callback are used immediately', async () => {
   let password = 'old';
   const rig = new Rig(async () => ({ name: 'ada', password }));
   await rig.login.load();

@@ -46,9 +46,11 @@ export class StoreIdentity {
     if (known === undefined || known.clusterId === clusterId) return undefined;
     // A second restore from an older backup has only an ancestor in common with the first.
     const isRelated = (id: string): boolean =>
-      id === known.clusterId || (this.#formerClusterIds.includes(id) && !this.#replacedClusters.has(clusterId));
+      id === known.clusterId ||
+      (this.#formerClusterIds.includes(id) && !this.#replacedClusters.has(clusterId));
     // A restored store that loses its data reverts to the original cluster id, with a new history.
-    const isEmptied = historyId && (this.#replacedClusters.get(clusterId) ?? historyId) !== historyId;
+    const isEmptied =
+      historyId && (this.#replacedClusters.get(clusterId) ?? historyId) !== historyId;
     if (isEmptied || formerClusterIds.some(isRelated)) return undefined;
     return `the member belongs to cluster ${clusterId}, but this client expects cluster ${known.clusterId}`;
   }
@@ -101,7 +103,8 @@ export class StoreIdentity {
   relationTo({ clusterId, historyId }: StoreHistory): 'same' | 'replaced' | 'foreign' {
     const now = this.#history;
     if (now?.clusterId !== clusterId) {
-      const isFormer = this.#formerClusterIds.includes(clusterId) || this.#replacedClusters.has(clusterId);
+      const isFormer =
+        this.#formerClusterIds.includes(clusterId) || this.#replacedClusters.has(clusterId);
       return isFormer ? 'replaced' : 'foreign';
     }
     const isKnown = now.historyId !== undefined && historyId !== undefined;

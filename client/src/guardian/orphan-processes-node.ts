@@ -34,7 +34,9 @@ export async function endWork(instructions: Instructions): Promise<string | unde
   return isListed || mayBeAlive(sendSignal(pids.holder, 0)) ? 'the process itself' : undefined;
 }
 
-async function processesSince(holder: Instructions['holder']): Promise<ListedProcess[] | undefined> {
+async function processesSince(
+  holder: Instructions['holder'],
+): Promise<ListedProcess[] | undefined> {
   const since = holder?.startedAt ?? 0;
   return (await livingProcesses())?.filter(({ startedAt }) => startedAt >= since);
 }

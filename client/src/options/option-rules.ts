@@ -24,7 +24,7 @@ function number(must: string, accepts: (value: number) => boolean): OptionRule {
   return { must, accepts: (value) => typeof value === 'number' && accepts(value) };
 }
 
-function integerFrom(least: number, unit = ''): OptionRule {
+function wholeFrom(least: number, unit = ''): OptionRule {
   const accepts = (value: number): boolean => Number.isSafeInteger(value) && value >= least;
   return number(`a whole number${unit}, ${least} or more`, accepts);
 }
@@ -65,9 +65,9 @@ export const rule = {
   ms: number('a positive number of milliseconds', (ms) => ms > 0),
   finiteMs: number('a positive, finite number of milliseconds', (ms) => ms > 0 && ms < Infinity),
   delayMs: number('a finite number of milliseconds, 0 or more', (ms) => ms >= 0 && ms < Infinity),
-  ttl: integerFrom(1, ' of seconds'),
+  ttl: wholeFrom(1, ' of seconds'),
   number,
-  wholeFrom: integerFrom,
+  wholeFrom,
   oneOf(...words: readonly string[]): OptionRule {
     const quoted = words.map((word) => `'${word}'`);
     const must = `${quoted.slice(0, -1).join(', ')} or ${quoted.at(-1)}`;
@@ -125,7 +125,10 @@ export function checkedValues<Options extends object>(
 function convertValue(what: string, name: string, value: unknown, one: OptionRule): unknown {
   const result = one.convert?.(value);
   if (result === undefined || !one.accepts(result)) throw optionError(what, name, value, one);
-  warnOnce(`${what} ${name}`, `${what}: ${name} is ${describeValue(value)}; it should be ${one.must}`);
+  warnOnce(
+    `${what} ${name}`,
+    `${what}: ${name} is ${describeValue(value)}; it should be ${one.must}`,
+  );
   return result;
 }
 

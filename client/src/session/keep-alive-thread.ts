@@ -5,8 +5,8 @@ import { type Clock, systemClock } from '../base/clock.ts';
 import { Client } from '../core/client.ts';
 import { LeaseRenewer } from './lease-renewer.ts';
 import {
-  type ConnectionInfo,
   type Assignment,
+  type ConnectionInfo,
   type FromThread,
   hrtimeMs,
   type ToThread,

@@ -41,7 +41,9 @@ export interface Assignment {
   readonly clockOffsetMs: number;
 }
 
-export type ToThread = RenewerMessage | { readonly kind: 'access'; readonly access: ConnectionInfo };
+export type ToThread =
+  | RenewerMessage
+  | { readonly kind: 'access'; readonly access: ConnectionInfo };
 /** The reply to `failing` is the current {@link ConnectionInfo}. */
 export type FromThread = Report | { readonly kind: 'failing' };
 

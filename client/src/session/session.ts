@@ -210,7 +210,7 @@ export class Session implements AsyncDisposable {
     signal?.throwIfAborted();
     let sent = momentOf(clock);
     const delay = Math.ceil(handoverDelayMs / 1_000);
-    // Choose the id here, so that the lease can be revoked if the grant is cancelled.
+    // Choose the id here, so that the lease can be revoked if the grant is canceled.
     const leaseId = randomLeaseId();
     let guard: Guard | undefined;
     const revoke = (): Promise<unknown> =>

@@ -146,7 +146,9 @@ export class SpaceKeys<Value> {
       revision: kv.modRevision,
       entry,
       before:
-        prevKv === undefined ? undefined : tryDecode(this.entry(prevKv), onDecodeError && (() => {})),
+        prevKv === undefined
+          ? undefined
+          : tryDecode(this.entry(prevKv), onDecodeError && (() => {})),
       isInitial,
     };
   }

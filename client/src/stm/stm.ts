@@ -5,7 +5,13 @@ import { startTimeout, type Timeout } from '../base/timeout.ts';
 import type { CallOptions } from '../calls/call.ts';
 import type { Client } from '../core/client.ts';
 import { wireOf } from '../core/wire.ts';
-import { CompactedError, ConflictError, DeadlineError, invalid, quoteKey } from '../errors/errors.ts';
+import {
+  CompactedError,
+  ConflictError,
+  DeadlineError,
+  invalid,
+  quoteKey,
+} from '../errors/errors.ts';
 import { type KeyValue, wireSelector } from '../kv/key-value.ts';
 import { type Operation, op, type RangeOutcome } from '../kv/txn.ts';
 import { checkedOptions, type OptionRules, rule } from '../options/option-rules.ts';
@@ -241,7 +247,10 @@ class StmRunner<Value> {
 }
 
 /** Returns the operation that reads what a condition depends on. */
-function lookupOf({ selector, modRevision }: Dependency, revision: number): Operation<RangeOutcome> {
+function lookupOf(
+  { selector, modRevision }: Dependency,
+  revision: number,
+): Operation<RangeOutcome> {
   if (modRevision !== undefined) return op.range(selector, { keysOnly: true, limit: 1 });
   return op.range(selector, { keysOnly: true, limit: 1, minModRevision: revision + 1 });
 }

@@ -1,6 +1,12 @@
 import { subprotocol } from '@lockstep/client/protocol';
 import { invalid } from '../errors/errors.ts';
-import { abnormalEnd, closedWith, type Dial, type HttpGet, type TransportEnd } from './transport.ts';
+import {
+  abnormalEnd,
+  closedWith,
+  type Dial,
+  type HttpGet,
+  type TransportEnd,
+} from './transport.ts';
 
 export const dialBrowser: Dial = (url, handler, tls) => {
   if (tls !== undefined) {

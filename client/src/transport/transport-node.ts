@@ -7,7 +7,13 @@ import { isObject } from '../base/is-object.ts';
 import type { ConnectionFault } from './connection-failures.ts';
 import { parseBinaryMessage, textFrames } from './frames-node.ts';
 import { routeTo } from './proxy-node.ts';
-import { abnormalEnd, type ClientTls, closedWith, type Dial, type TransportEnd } from './transport.ts';
+import {
+  abnormalEnd,
+  type ClientTls,
+  closedWith,
+  type Dial,
+  type TransportEnd,
+} from './transport.ts';
 
 /**
  * Larger than any frame from a member: an event can have two values of 10 MiB, and JSON takes six bytes for a control character.
@@ -77,8 +83,8 @@ export const dialNode: Dial = (url, handler, tls) => {
     ping() {
       if (socket.readyState === WebSocket.OPEN) socket.ping();
     },
-    close(isCancelled = false) {
-      if (!done && !hasAnswered && !isCancelled) route.failed();
+    close(isCanceled = false) {
+      if (!done && !hasAnswered && !isCanceled) route.failed();
       done = true;
       if (socket.readyState !== WebSocket.OPEN) return socket.terminate();
       socket.close(1000);

@@ -41,10 +41,10 @@ export interface Transport {
   /** Sends a ping. The pong triggers `alive`. Not available in browsers. */
   ping?(): void;
   /**
-   * @param isCancelled true if the attempt did not fail but was abandoned because the client
+   * @param isCanceled true if the attempt did not fail but was abandoned because the client
    * closed.
    */
-  close(isCancelled?: boolean): void;
+  close(isCanceled?: boolean): void;
 }
 
 /** Returns true for an endpoint such as `srv://example.com`, whose members are in the DNS. */

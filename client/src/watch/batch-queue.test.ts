@@ -25,7 +25,7 @@ test('batches are taken in order, also when the queue runs empty in between', as
   assert.equal(taken(), 5_000);
 });
 
-test("a waiting consumer gets the next batch immediately, and it does not count toward the size", async () => {
+test('a waiting consumer gets the next batch immediately, and it does not count toward the size', async () => {
   const { queue } = queueOf(1);
   const next = queue.take();
   queue.push(7, 100);

@@ -2,8 +2,8 @@ import { type ByteString, bytesFromText, emptyBytes } from '@lockstep/client/pro
 import { html, nothing, type TemplateResult } from 'lit-html';
 import type { Console } from '../console.ts';
 import type { Dialog } from '../page/dialog.ts';
-import { clusterTag, fault, readOnlyText, inputValueOf } from '../page/widgets.ts';
 import { failureText, nameText } from '../page/format.ts';
+import { clusterTag, fault, inputValueOf, readOnlyText } from '../page/widgets.ts';
 import { type Action, isSameConfirmation } from './action.ts';
 import { actionKey } from './action-log.ts';
 
@@ -119,7 +119,8 @@ class ConfirmDialog implements Dialog {
     if (current === undefined) return;
     const now = (await current(this.#console.client)).find((one) => one.title === title);
     if (now !== undefined && isSameConfirmation(asked, now)) return;
-    const isReworded = now !== undefined && !isSameConfirmation({ ...asked, basis: now.basis }, now);
+    const isReworded =
+      now !== undefined && !isSameConfirmation({ ...asked, basis: now.basis }, now);
     if (isReworded) this.#action = now;
     const advice = isReworded
       ? 'Review the updated details and try again'

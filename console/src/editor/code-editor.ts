@@ -19,7 +19,7 @@ export interface FieldState {
   readonly label: string;
 }
 
-const colours = HighlightStyle.define([
+const colors = HighlightStyle.define([
   { tag: tags.string, color: 'var(--good)' },
   { tag: [tags.number, tags.bool, tags.null], color: 'var(--focus)' },
 ]);
@@ -68,7 +68,7 @@ export class CodeEditor {
           highlightSpecialChars(),
           EditorView.lineWrapping,
         ],
-        [syntaxHighlighting(colours), theme, report],
+        [syntaxHighlighting(colors), theme, report],
       ],
     });
   }

@@ -1,9 +1,9 @@
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
 import type { Console } from '../console.ts';
+import { countOf } from '../page/format.ts';
 import { focus } from '../page/rendering.ts';
 import { fault, writeInfo } from '../page/widgets.ts';
-import { countOf } from '../page/format.ts';
 import { formLabels } from '../values/value-form.ts';
 import { differenceBox, formChoice } from '../values/value-view.ts';
 import { type Draft, type OpenKey, valueIn } from './open-key.ts';

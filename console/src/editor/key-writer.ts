@@ -1,7 +1,7 @@
 import { type Client, ConflictError, compare, type KeyValue, op } from '@lockstep/client';
 import { arrayFromBytes, type ByteString, noLease } from '@lockstep/client/protocol';
-import type { Toast } from '../page/toast.ts';
 import { bytesOf, failureText, keyText } from '../page/format.ts';
+import type { Toast } from '../page/toast.ts';
 
 const flags = [
   ['true', 'false'],

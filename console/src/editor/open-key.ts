@@ -230,7 +230,8 @@ export class OpenKey {
   #setDraft(model: ByteString, form: ValueForm, base: KeyValue | undefined): void {
     const [shown, old] = [show(model, form), base && show(valueIn(base), form)];
     if ('text' in shown) {
-      const unchanged = old !== undefined && 'text' in old ? normalizeLineBreaks(old.text) : undefined;
+      const unchanged =
+        old !== undefined && 'text' in old ? normalizeLineBreaks(old.text) : undefined;
       this.#draft = { text: normalizeLineBreaks(shown.text), form, base, model, unchanged };
     }
     this.#refuse('fault' in shown ? shown.fault : undefined);

@@ -5,7 +5,7 @@
 import { messageOf } from '@lockstep/client/internal';
 import { arrayFromBytes, type ByteString, textFromBytes } from '@lockstep/client/protocol';
 import { Schema } from '@lockstep/editing/schema';
-import type { SchemaResponse, SchemaRequest, SchemaScope } from './schema-check.ts';
+import type { SchemaRequest, SchemaResponse, SchemaScope } from './schema-check.ts';
 
 const compiled = new Map<ByteString, Schema>();
 

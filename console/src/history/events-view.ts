@@ -3,9 +3,9 @@ import { html, nothing, type TemplateResult } from 'lit-html';
 import { repeat } from 'lit-html/directives/repeat.js';
 import type { Console } from '../console.ts';
 import { fragmentOf, keyAddress } from '../page/address.ts';
+import { countOf, keyText } from '../page/format.ts';
 import { icon } from '../page/icons.ts';
 import { checkbox, truncateStart, writeInfo } from '../page/widgets.ts';
-import { countOf, keyText } from '../page/format.ts';
 import { startUndo } from '../transfer/open-dialogs.ts';
 import { idOf, type LoggedEvent } from './event-log.ts';
 

@@ -3,13 +3,13 @@ import { guard } from 'lit-html/directives/guard.js';
 import { repeat } from 'lit-html/directives/repeat.js';
 import type { Console } from '../console.ts';
 import type { OpenKey } from '../editor/open-key.ts';
-import { focus } from '../page/rendering.ts';
-import { icon } from '../page/icons.ts';
-import { writeInfo } from '../page/widgets.ts';
 import { bytesOf } from '../page/format.ts';
+import { icon } from '../page/icons.ts';
+import { focus } from '../page/rendering.ts';
+import { writeInfo } from '../page/widgets.ts';
 import { startRestore } from '../transfer/open-dialogs.ts';
 import { differenceBox } from '../values/value-view.ts';
-import { type KeyChange, changeKindOf } from './key-change.ts';
+import { changeKindOf, type KeyChange } from './key-change.ts';
 
 /** Shows each version of a key with its time, its author and what it has changed. */
 export function historySection(console: Console, open: OpenKey): TemplateResult | typeof nothing {

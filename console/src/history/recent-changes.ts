@@ -8,7 +8,7 @@ import { bytesOf, failureText } from '../page/format.ts';
 import { changedParts } from '../values/difference.ts';
 import { maskedValue } from '../values/secrets.ts';
 import { EventLog, type LoggedEvent } from './event-log.ts';
-import { type KeyChange, changeKindOf } from './key-change.ts';
+import { changeKindOf, type KeyChange } from './key-change.ts';
 
 const loggedMax = 100;
 /**
@@ -122,7 +122,10 @@ export class RecentChanges {
   }
 
   /** Returns where to continue, if there are older changes. */
-  async #fillFrom({ selector, before }: ReadCursor, signal: AbortSignal): Promise<ReadCursor | undefined> {
+  async #fillFrom(
+    { selector, before }: ReadCursor,
+    signal: AbortSignal,
+  ): Promise<ReadCursor | undefined> {
     let [shown, characters] = [0, 0];
     for (const limit of limits) {
       const { events, more } = await this.#history.changes(selector, { limit, before, signal });

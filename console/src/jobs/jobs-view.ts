@@ -7,8 +7,8 @@ import { locksShown, type ShownLock } from '../locks/lock-board.ts';
 import { clientLink } from '../locks/locks-view.ts';
 import { fragmentOf, viewAddress } from '../page/address.ts';
 import { emptyPage } from '../page/first-steps.ts';
-import { columnHeads } from '../page/widgets.ts';
 import { agoText, countOf, countText, momentText, nameText, secondsText } from '../page/format.ts';
+import { columnHeads } from '../page/widgets.ts';
 import { historyView, lengthText, stateTag } from './history-view.ts';
 import { jobActions, problemsOf, sentenceOf } from './job-actions.ts';
 

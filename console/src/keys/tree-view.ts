@@ -3,8 +3,8 @@ import { html, nothing, type TemplateResult } from 'lit-html';
 import { repeat } from 'lit-html/directives/repeat.js';
 import type { Console } from '../console.ts';
 import { fragmentOf } from '../page/address.ts';
-import { icon } from '../page/icons.ts';
 import { countText } from '../page/format.ts';
+import { icon } from '../page/icons.ts';
 import { type Folder, folderName, isFolder, type Row } from './listing.ts';
 
 /** The most subfolders that the tree shows per folder. The table lists all of them. */

@@ -5,9 +5,9 @@ import { repeat } from 'lit-html/directives/repeat.js';
 import type { Console } from '../console.ts';
 import { lockWarning } from '../locks/lock-warning.ts';
 import { fragmentOf, keyAddress, viewAddress } from '../page/address.ts';
+import { countOf, countText, keyText, shortId } from '../page/format.ts';
 import { focus } from '../page/rendering.ts';
 import { columnHeads, fault, timeLeft, truncateStart } from '../page/widgets.ts';
-import { countOf, countText, keyText, shortId } from '../page/format.ts';
 import { leasesShown, nameOfKey, type ShownLease } from './lease-board.ts';
 
 const keysShown = 8;

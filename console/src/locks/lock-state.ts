@@ -2,8 +2,8 @@ import type { Client } from '@lockstep/client';
 import type { ElectionCandidate, JobStatus } from '@lockstep/election';
 import type { LockHolder, PermitHolder, RwLockHolder } from '@lockstep/locks';
 import type { QueueId } from '@lockstep/locks/internal/name';
-import { OnDemand } from '../page/on-demand.ts';
 import { shortId } from '../page/format.ts';
+import { OnDemand } from '../page/on-demand.ts';
 
 export const recipes = new OnDemand(() => import('./recipes.ts'));
 

@@ -13,7 +13,7 @@ import {
 } from '../page/format.ts';
 import { axisMax, type ChartPoint, chartPath } from './chart-path.ts';
 import { originOf } from './notices-view.ts';
-import { faultToleranceText, type DownMember } from './outage.ts';
+import { type DownMember, faultToleranceText } from './outage.ts';
 import type { RateBoard } from './rate-board.ts';
 
 export function membersPanel(console: Console): TemplateResult {

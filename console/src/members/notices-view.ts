@@ -3,8 +3,8 @@ import { noLeaderProblem, seesOtherCluster } from '@lockstep/client/internal';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import type { Console } from '../console.ts';
 import { fragmentOf } from '../page/address.ts';
-import { isBelowPath, isOtherCluster, pageBase } from '../page/site.ts';
 import { clockText, failureText } from '../page/format.ts';
+import { isBelowPath, isOtherCluster, pageBase } from '../page/site.ts';
 import { faultToleranceText, statesOf } from './outage.ts';
 
 export const alarmMeanings = {

@@ -34,7 +34,10 @@ export function statesOf(down: readonly DownMember[]): string {
 }
 
 /** Says how many more members the cluster can lose. */
-export function faultToleranceText(members: readonly MemberInfo[], down: readonly DownMember[]): string {
+export function faultToleranceText(
+  members: readonly MemberInfo[],
+  down: readonly DownMember[],
+): string {
   const voters = members.filter(({ isLearner }) => !isLearner).length;
   const left = voters - down.filter(({ member }) => !member.isLearner).length;
   const spare = left - (Math.floor(voters / 2) + 1);

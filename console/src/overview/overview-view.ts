@@ -7,9 +7,9 @@ import { locksShown } from '../locks/lock-board.ts';
 import { statesOf } from '../members/outage.ts';
 import { fragmentOf, type View, viewAddress } from '../page/address.ts';
 import { useCaseList } from '../page/first-steps.ts';
+import { countOf, countText, momentText, nameText, secondsText } from '../page/format.ts';
 import { icon } from '../page/icons.ts';
 import { writeInfo } from '../page/widgets.ts';
-import { countOf, countText, momentText, nameText, secondsText } from '../page/format.ts';
 import type { Concern } from './concern.ts';
 import { concernsOf } from './concerns.ts';
 

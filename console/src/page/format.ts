@@ -19,7 +19,9 @@ export function bytesOf(wire: WireBytes): ByteString {
  */
 export function keyText(key: ByteString): string {
   const text = textFromBytes(key);
-  return text === undefined ? `0x${hex(key)}` : escapeInvisible(text).replace(outerSpaces, shownSpaces);
+  return text === undefined
+    ? `0x${hex(key)}`
+    : escapeInvisible(text).replace(outerSpaces, shownSpaces);
 }
 
 export function preview(value: ByteString, charactersMax = 120): string {

@@ -15,11 +15,11 @@ import { notices } from '../members/notices-view.ts';
 import { concernsOf } from '../overview/concerns.ts';
 import { overviewPanel } from '../overview/overview-view.ts';
 import { fragmentOf, type View, viewAddress, views } from './address.ts';
+import { countText, keyText } from './format.ts';
 import { icon } from './icons.ts';
 import { OnDemand } from './on-demand.ts';
-import { clusterTag, toolButton } from './widgets.ts';
 import { clusterLabel } from './site.ts';
-import { countText, keyText } from './format.ts';
+import { clusterTag, toolButton } from './widgets.ts';
 
 export const fleetView = new OnDemand(() => import('../reboots/fleet-view.ts'));
 

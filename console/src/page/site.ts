@@ -6,10 +6,10 @@ export const pageBase = new URL('.', location.href).href;
 /** A page under a subpath is behind a proxy, so it never connects to the members' own addresses. */
 export const isBelowPath = pageBase !== `${location.origin}/`;
 
-const [name = '', colour = 'blue'] = (document.documentElement.dataset.label ?? '').split(':');
+const [name = '', color = 'blue'] = (document.documentElement.dataset.label ?? '').split(':');
 
 /** From `--console-label`. It came with the page, so it is undefined once another cluster has answered. */
-export let clusterLabel = name === '' ? undefined : { name, colour };
+export let clusterLabel = name === '' ? undefined : { name, color };
 
 let firstClusterId: string | undefined;
 export let isOtherCluster = false;

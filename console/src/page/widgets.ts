@@ -1,9 +1,9 @@
 /** Small templates that several views use. */
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { live } from 'lit-html/directives/live.js';
+import { agoText, momentText, secondsText } from './format.ts';
 import { type Icon, icon } from './icons.ts';
 import { clusterLabel } from './site.ts';
-import { agoText, momentText, secondsText } from './format.ts';
 
 export function choice<Value extends string>(
   { name, legend }: { readonly name: string; readonly legend: string },
@@ -32,7 +32,12 @@ export function checkbox(
 }
 
 /** A button whose label is visible only to screen readers when space is tight. */
-export function toolButton(name: Icon, label: string, click: () => void, kind = ''): TemplateResult {
+export function toolButton(
+  name: Icon,
+  label: string,
+  click: () => void,
+  kind = '',
+): TemplateResult {
   return html`
     <button type="button" class="tool ${kind}" title=${label} @click=${click}
       >${icon(name)}<span class="label">${label}</span></button>`;
@@ -98,7 +103,10 @@ export interface WriteInfo {
 }
 
 /** Shows when and by whom a version was written. An etcd knows only the revision. */
-export function writeInfo({ writtenAt, author, modRevision }: WriteInfo, now: number): TemplateResult {
+export function writeInfo(
+  { writtenAt, author, modRevision }: WriteInfo,
+  now: number,
+): TemplateResult {
   if (writtenAt === undefined) return html`<span class="when">at revision ${modRevision}</span>`;
   const exact = momentText(writtenAt.getTime(), now);
   return html`

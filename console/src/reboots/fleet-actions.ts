@@ -66,7 +66,10 @@ function pauseGroup({ name: group }: GroupStatus): Action {
     ],
     key: keys.groupPause(group),
     deed: `paused group ${group}`,
-    run: operatorRequest((operator, reason) => operator.pause({ group }, reason), `Group ${group} paused.`),
+    run: operatorRequest(
+      (operator, reason) => operator.pause({ group }, reason),
+      `Group ${group} paused.`,
+    ),
   };
 }
 
@@ -146,7 +149,10 @@ function pauseHost(host: HostStatus): Action {
     ],
     key: keys.hostPause(id),
     deed: `paused host ${name}`,
-    run: operatorRequest((operator, reason) => operator.pause({ host: id }, reason), `${name} paused.`),
+    run: operatorRequest(
+      (operator, reason) => operator.pause({ host: id }, reason),
+      `${name} paused.`,
+    ),
   };
 }
 
@@ -162,7 +168,10 @@ function resumeHost(host: HostStatus): Action {
     ],
     key: keys.hostPause(id),
     deed: `resumed host ${name}`,
-    run: operatorRequest((operator, reason) => operator.resume({ host: id }, reason), `${name} resumed.`),
+    run: operatorRequest(
+      (operator, reason) => operator.resume({ host: id }, reason),
+      `${name} resumed.`,
+    ),
   };
 }
 
@@ -231,6 +240,9 @@ function remove(host: HostStatus): Action {
     basis: [host.grant?.id, host.bootId],
     key: keys.host(id),
     deed: `removed host ${name}`,
-    run: operatorRequest((operator, reason) => operator.decommission(id, reason), `${name} removed.`),
+    run: operatorRequest(
+      (operator, reason) => operator.decommission(id, reason),
+      `${name} removed.`,
+    ),
   };
 }

@@ -26,7 +26,7 @@ test('a host that cannot tell needs attention only when the webhook is told, too
   ]);
 });
 
-test("an old kernel and a missing balancer have the same names as in the CLI", () => {
+test('an old kernel and a missing balancer have the same names as in the CLI', () => {
   assert.deepEqual(titlesFor('outdated', 0), ['Host a is not patched']);
   assert.deepEqual(titlesFor('no-balancer', 3_600_000), ['Host a cannot be drained']);
 });

@@ -97,7 +97,8 @@ function symptomConcern(symptom: Symptom, { status, hosts }: FleetViewModel): Co
   }
   if (symptom.of === 'host') {
     const host = hosts.get(symptom.host);
-    const grave = host && hostConcern({ ...host, problems: withMainProblem(symptom, host) }, status.at);
+    const grave =
+      host && hostConcern({ ...host, problems: withMainProblem(symptom, host) }, status.at);
     return (
       grave ?? {
         level: 'warn',

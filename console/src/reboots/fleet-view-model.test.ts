@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hostSigns } from '@lockstep/reboot-coordinator/internal/description';
 import { Fleet, FleetKeys, statusOf } from '@lockstep/reboot-coordinator/internal/policy';
-import { viewModelOf, symbols } from './fleet-view-model.ts';
+import { symbols, viewModelOf } from './fleet-view-model.ts';
 
 const now = Date.UTC(2026, 4, 4, 12);
 
-test('pictureOf() sorts the hosts of a group by name, with numbers by value, and counts each state', () => {
+test('viewModelOf() sorts the hosts of a group by name, with numbers by value, and counts each state', () => {
   const fleet = new Fleet(new FleetKeys());
   const request = { at: now, reason: 'kernel', isAsking: true };
   for (const record of [

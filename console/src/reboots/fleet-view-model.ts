@@ -12,7 +12,7 @@ import type {
 } from '@lockstep/reboot-coordinator/policy';
 import { countOf, countText } from '../page/format.ts';
 
-/** An outline for each sign, on a grid of 16 by 16, because colours alone are not accessible. */
+/** An outline for each sign, on a grid of 16 by 16, because colors alone are not accessible. */
 export const symbols: Readonly<Record<HostSign, string>> = {
   idle: 'M8 4.5a3.5 3.5 0 1 0 0 7 3.5 3.5 0 0 0 0-7',
   waiting: 'M8 2a6 6 0 1 0 0 12A6 6 0 0 0 8 2M8 5v3.2l2 1.3',
@@ -77,7 +77,9 @@ function slotsText({ taken, slots }: GroupStatus, hosts: readonly HostStatus[]):
   }
   // Explain why hosts are waiting although slots are free.
   const [wider] = hosts.flatMap(({ whyNot: [reason] = [] }) =>
-    (reason?.kind === 'fleet_full' || reason?.kind === 'zone_full') && !reason.isLasting ? reason : [],
+    (reason?.kind === 'fleet_full' || reason?.kind === 'zone_full') && !reason.isLasting
+      ? reason
+      : [],
   );
   return parts.join(', ') + (wider === undefined ? '' : `; waiting because ${wider.message}`);
 }

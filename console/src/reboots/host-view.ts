@@ -18,9 +18,9 @@ import { html, nothing, type TemplateResult } from 'lit-html';
 import { actionButtons } from '../actions/action-view.ts';
 import type { Console } from '../console.ts';
 import { fragmentOf, keyAddress, viewAddress } from '../page/address.ts';
+import { countText, failureText, momentText, secondsText } from '../page/format.ts';
 import { outline } from '../page/icons.ts';
 import { toolButton } from '../page/widgets.ts';
-import { countText, failureText, momentText, secondsText } from '../page/format.ts';
 import { hostActions } from './fleet-actions.ts';
 import type { FleetBoard } from './fleet-board.ts';
 import { hostConcern } from './fleet-concerns.ts';
@@ -85,7 +85,11 @@ export function hostDetail(
     ${key && html`<p class="details"><a href=${fragmentOf(keyAddress(key, true))}>View record</a></p>`}`;
 }
 
-function problemSection(console: Console, host: HostStatus, now: number): TemplateResult | typeof nothing {
+function problemSection(
+  console: Console,
+  host: HostStatus,
+  now: number,
+): TemplateResult | typeof nothing {
   const concern = hostConcern(host, now);
   const departure = firstOf(host.problems, 'left');
   const delay =

@@ -8,7 +8,7 @@ import type { Reboot, Step } from './timeline.ts';
 
 const rebootsShown = 10;
 
-/** The parts of the bar, each with the sign whose colour it has. */
+/** The parts of the bar, each with the sign whose color it has. */
 const parts = [
   ['done', 'up to date'],
   ['rebooting', 'in progress'],

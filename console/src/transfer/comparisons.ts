@@ -72,7 +72,8 @@ export async function comparisonOf(
   const noteOf = (sentence: string): void =>
     note(`${sentence.charAt(0).toUpperCase()}${sentence.slice(1)}.`);
   if (kind === 'delete') return deleteComparison(from, leftOut);
-  if (kind === 'restore' || kind === 'revert') return reversalComparison(client, job, choices, noteOf);
+  if (kind === 'restore' || kind === 'revert')
+    return reversalComparison(client, job, choices, noteOf);
   if (kind === 'import') {
     if (text.trim() === '') return undefined;
     const file = new DocumentFile(bytesOfText(text), format, to);
@@ -118,7 +119,12 @@ export async function mayChangeTypes(
   job: Exclude<BulkOperation, { kind: 'undo' }>,
 ): Promise<boolean> {
   try {
-    const comparison = await reversalComparison(client, job, { time: undefined, isPartial: false }, () => {});
+    const comparison = await reversalComparison(
+      client,
+      job,
+      { time: undefined, isPartial: false },
+      () => {},
+    );
     return (
       comparison === undefined ||
       (await planOf(client, comparison, () => {})).changes.some(isShapeChange)

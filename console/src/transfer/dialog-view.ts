@@ -11,9 +11,17 @@ import { guard } from 'lit-html/directives/guard.js';
 import { live } from 'lit-html/directives/live.js';
 import type { Console } from '../console.ts';
 import { parentOf } from '../page/address.ts';
-import { icon } from '../page/icons.ts';
-import { checkbox, choice, clusterTag, fault, toolButton, inputValueOf, truncateStart } from '../page/widgets.ts';
 import { countOf, countText, failureText, keyText, momentText } from '../page/format.ts';
+import { icon } from '../page/icons.ts';
+import {
+  checkbox,
+  choice,
+  clusterTag,
+  fault,
+  inputValueOf,
+  toolButton,
+  truncateStart,
+} from '../page/widgets.ts';
 import { isSecretName } from '../values/secrets.ts';
 import { differenceBox } from '../values/value-view.ts';
 import { scopeOfChange } from './change-scope.ts';
@@ -160,7 +168,10 @@ function timeFields(
 ): TemplateResult {
   const { time, revision, isPartial } = transfer.choices;
   const typed = (event: Event) =>
-    transfer.choose({ time: new Date(inputValueOf(event)).getTime() || undefined, revision: undefined });
+    transfer.choose({
+      time: new Date(inputValueOf(event)).getTime() || undefined,
+      revision: undefined,
+    });
   const option = ({ time: changedAt, revision: first, what }: RestorePoint) => {
     // Write timestamps have one-second resolution, if the store has them at all.
     const before =

@@ -29,7 +29,8 @@ export function startRestore(console: Console, open: OpenKey, version: KeyValue)
     if (from !== undefined && (seen ?? version).lease === noLease) {
       const dialogs = await transferDialogs.load();
       const job = { kind: 'restore', from, exact: true, revision: version.modRevision } as const;
-      if (await dialogs.mayChangeTypes(console.client, job)) return dialogs.showTransfer(console, job);
+      if (await dialogs.mayChangeTypes(console.client, job))
+        return dialogs.showTransfer(console, job);
     }
     console.writer.start({ key: open.key, seen, value: valueIn(version), outcome: 'was restored' });
   });

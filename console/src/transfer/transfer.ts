@@ -13,7 +13,13 @@ import { ForgottenError } from '@lockstep/editing/moves';
 import { textOfFile } from '@lockstep/editing/read';
 import { bytesText, countOf, countText, failureText } from '../page/format.ts';
 import { maskedText } from '../values/secrets.ts';
-import { type TransferChoices, comparisonOf, type BulkOperation, targetOf, undoComparison } from './comparisons.ts';
+import {
+  type BulkOperation,
+  comparisonOf,
+  type TransferChoices,
+  targetOf,
+  undoComparison,
+} from './comparisons.ts';
 import { fileBytesMax } from './export.ts';
 
 /** Values are kept in memory for only this many differences. */

@@ -9,7 +9,7 @@ function compared(before: string, after: string): string[] {
   );
 }
 
-test('a difference has the changed lines with their neighbours, and marks the changed words', () => {
+test('a difference has the changed lines with their neighbors, and marks the changed words', () => {
   assert.deepEqual(compared('a\nb\nport=5432;\nc\nd\ne\nf\n', 'a\nb\nport=5433;\nc\nd\ne\n'), [
     'same b||',
     'removed port=|5432|;',

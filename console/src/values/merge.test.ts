@@ -8,7 +8,7 @@ const merged = (...texts: [string, string, string]) => {
   return [text.replaceAll('\n', ''), lost.join(''), collisions];
 };
 
-test('merge() takes the changes of both texts, also in neighbouring lines', () => {
+test('merge() takes the changes of both texts, also in neighboring lines', () => {
   assert.deepEqual(merged('abcd', 'aBcd', 'abCd'), ['aBCd', '', 0]);
   assert.deepEqual(merged('abcd', 'xabd', 'abcdy'), ['xabdy', '', 0]);
   assert.deepEqual(merged('abcd', 'aBcd', 'axbcd'), ['axBcd', '', 0]);

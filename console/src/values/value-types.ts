@@ -1,10 +1,10 @@
 import type { Client, KeyValue } from '@lockstep/client';
 import {
-  hiddenTypesRemedy,
   deniedAmong,
   describedBy,
   foldersAbove,
   follow,
+  hiddenTypesRemedy,
   isAlwaysText,
   type Kind,
   kindsIn,
@@ -51,7 +51,8 @@ export class ValueTypes {
     const folder = folders.at(-1) ?? '';
     if (!folders.every((one) => this.#shapes.has(one))) return this.#want(folders);
     const kind = this.#kindsIn(folder, folders).get(key.slice(folder.length));
-    if (kind === undefined && hiddenTypesRemedy(folder, this.#hidden) !== undefined) return undefined;
+    if (kind === undefined && hiddenTypesRemedy(folder, this.#hidden) !== undefined)
+      return undefined;
     return typeOf(valueIn(text, kind));
   }
 

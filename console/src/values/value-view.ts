@@ -3,15 +3,15 @@ import { typeOf, valueIn } from '@lockstep/client/internal';
 import type { ByteString } from '@lockstep/client/protocol';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { flagOf } from '../editor/key-writer.ts';
-import { choice, readOnlyText } from '../page/widgets.ts';
 import { countOf, countText } from '../page/format.ts';
+import { choice, readOnlyText } from '../page/widgets.ts';
 import { changedLines, type Line } from './difference.ts';
 import { maskedValue } from './secrets.ts';
 import { formLabels, show, type ValueForm } from './value-form.ts';
 
 /** Longer text would make the page slow. */
 const shownCharactersMax = 200_000;
-const colouredCharactersMax = 20_000;
+const coloredCharactersMax = 20_000;
 
 export function formChoice(
   name: string,
@@ -26,9 +26,9 @@ export function valueBox(bytes: ByteString, form: ValueForm, label = 'Value'): T
   if ('fault' in shown) return html`<p class="quiet box">${shown.fault}</p>`;
   if (bytes.length === 0) return html`<p class="quiet box">The value is empty.</p>`;
   const { text } = shown;
-  const isColoured = form === 'json' && text.length <= colouredCharactersMax;
+  const isColored = form === 'json' && text.length <= coloredCharactersMax;
   return html`
-    <pre id=${label === 'Value' ? 'value' : nothing} class="box" tabindex="0" role="group" aria-label=${label}>${isColoured ? coloured(text) : text.slice(0, shownCharactersMax)}</pre>
+    <pre id=${label === 'Value' ? 'value' : nothing} class="box" tabindex="0" role="group" aria-label=${label}>${isColored ? colored(text) : text.slice(0, shownCharactersMax)}</pre>
     ${
       text.length > shownCharactersMax
         ? html`<p class="quiet">Showing the first ${countText(shownCharactersMax)} of ${countText(text.length)} characters.</p>`
@@ -36,7 +36,7 @@ export function valueBox(bytes: ByteString, form: ValueForm, label = 'Value'): T
     }`;
 }
 
-function coloured(json: string): unknown[] {
+function colored(json: string): unknown[] {
   const parts = json.split(/("(?:[^"\\]|\\.)*"|[\w.+-]+)/);
   return parts.map((part, at) => {
     const isName = /^\s*:/.test(parts[at + 1] ?? '');

@@ -5,7 +5,7 @@ import { readyPath, viaHeader } from './app.ts';
 import { get } from './http-get.ts';
 import type { Ports } from './machine-messages.ts';
 import { Outages } from './outages.ts';
-import { passedChecksMin, healthEveryMs, healthMsMax } from './plan.ts';
+import { healthEveryMs, healthMsMax, passedChecksMin } from './plan.ts';
 
 interface Backend {
   /** Undefined before the first start of the host. */

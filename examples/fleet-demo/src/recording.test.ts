@@ -14,7 +14,7 @@ test('a line that the demo erases is replaced in its row, and other lines stay',
   ]);
 });
 
-test('the picture has the colours of the terminal, and escapes its text', () => {
+test('the picture has the colors of the terminal, and escapes its text', () => {
   const svg = svgOf([{ atMs: 0, text: '\u001b[31ma < b & c\u001b[0m\n' }]);
   assert.match(svg, /<tspan class="c31">a &lt; b &amp; c<\/tspan>/);
 });

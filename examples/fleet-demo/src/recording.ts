@@ -35,7 +35,7 @@ function screenAfter(text: string): string[] {
   return lines.flatMap(wrapLine).slice(-rows);
 }
 
-/** Lines with colours belong to the live view, which is narrower than the screen. */
+/** Lines with colors belong to the live view, which is narrower than the screen. */
 function wrapLine(line: string): string[] {
   if (line.length <= columns || line.includes('\u001b')) return [line];
   const end = line.lastIndexOf(' ', columns) + 1 || columns;

@@ -48,7 +48,7 @@ function elect({ candidates, successor }: CandidateQueue): {
   throw new Error('no candidate was elected');
 }
 
-test('isToLead elects the candidate with the highest precedence, after at most one move of each candidate', () => {
+test('mayLead elects the candidate with the highest precedence, after at most one move of each candidate', () => {
   const sketches = fc.uniqueArray(
     fc.record({
       id: fc.constantFrom(...'abcdefgh'),
@@ -82,7 +82,7 @@ function expected(line: readonly Sketch[], successor: string | undefined): strin
   return (chosen ?? reachable.find((each) => weight(each) === highest))?.id;
 }
 
-test('isToLead elects the candidate with the longest wait among equal priorities, even after it was moved', () => {
+test('mayLead elects the candidate with the longest wait among equal priorities, even after it was moved', () => {
   const [a, b] = ['a', 'b'].map((id) => ({ id, priority: 0, isForeign: false }));
   assert.ok(a !== undefined && b !== undefined);
   const line = [candidate(b, 5), candidate(a, 9, 2)];

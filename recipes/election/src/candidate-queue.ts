@@ -4,8 +4,8 @@ import {
   type Candidate,
   type CandidateRecord,
   type ElectionCandidate,
-  recordIn,
   publicCandidate,
+  recordIn,
 } from './candidate.ts';
 import type { ElectionKeys } from './keys.ts';
 

@@ -39,8 +39,8 @@ import {
   type CandidateRecord,
   type ElectionCandidate,
   isInOffice,
-  recordIn,
   publicCandidate,
+  recordIn,
 } from './candidate.ts';
 import {
   candidateIn,

@@ -29,7 +29,8 @@ export class Term<Value = string> extends Lock {
     this.#parts = parts;
     const isOver = (): void => {
       // Otherwise, `resign` or `transferTo` releases the session.
-      if (this.#endReason === undefined && !this.isGivenUp) sessionHandle.end(entry).catch(() => {});
+      if (this.#endReason === undefined && !this.isGivenUp)
+        sessionHandle.end(entry).catch(() => {});
     };
     if (this.lost.aborted) isOver();
     else this.lost.addEventListener('abort', isOver, { once: true });

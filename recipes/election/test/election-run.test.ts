@@ -443,7 +443,7 @@ test('an unknown option causes a warning', async (t) => {
   ]);
 });
 
-test("a campaign continues while the closing client waits for running work, unless run started it", async (t) => {
+test('a campaign continues while the closing client waits for running work, unless run started it', async (t) => {
   const cluster = await startCluster(t, 1);
   const [one, two] = [cluster.client(), cluster.client()];
   const other = await new Election(two, 'boss').campaign();

@@ -355,7 +355,7 @@ test('a failure that an outage kept from being stored is retried by the next ter
   assert.deepEqual([service.runs, service.missed], [[1, 1], []]);
 });
 
-test("after briefly losing its permissions, a leader obeys a pause, a resume and a request", async (t) => {
+test('after briefly losing its permissions, a leader obeys a pause, a resume and a request', async (t) => {
   const [cluster, service] = await serviceOf(t);
   const client = cluster.client();
   let isDenied = true;

@@ -60,7 +60,8 @@ export async function waitForLock<Held>(request: LockRequest<Held>): Promise<Hel
       }
       const session = deadline.openSession(source) ?? (await deadline.currentSession(source));
       const entries = await enqueueAndWait(request, session, deadline, timed);
-      if (deadline.signal.aborted || deadline.isTooLate) return await abandonAndReject(entries, deadline);
+      if (deadline.signal.aborted || deadline.isTooLate)
+        return await abandonAndReject(entries, deadline);
       lock = request.hold(ownershipOf(session, specs, entries));
       return lock;
     } catch (error) {
@@ -68,7 +69,8 @@ export async function waitForLock<Held>(request: LockRequest<Held>): Promise<Hel
       // A first attempt without a time limit does not wait through an outage, because its endpoints may be wrong.
       const hasTime = timeoutMs === undefined ? !isFirst : client.clock.now() - beganAt < timeoutMs;
       const outlastsOutage = hasTime && signal?.aborted !== true;
-      if (!shouldRetry(error, source, outlastsOutage)) throw withCallerStack(explain(error), signal);
+      if (!shouldRetry(error, source, outlastsOutage))
+        throw withCallerStack(explain(error), signal);
     } finally {
       admission.leave(lock !== undefined);
       timed?.stop();

@@ -95,7 +95,10 @@ class DeadlockDetector {
 
   constructor(wait: Wait) {
     this.#wait = wait;
-    this.#clientChecks = byClient.get(wait.client) ?? { last: Promise.resolve(), warned: new Map() };
+    this.#clientChecks = byClient.get(wait.client) ?? {
+      last: Promise.resolve(),
+      warned: new Map(),
+    };
     byClient.set(wait.client, this.#clientChecks);
   }
 

@@ -2,11 +2,11 @@
 
 // `onAbort` is the released name.
 export { whenAborted, whenAborted as onAbort } from '@lockstep/client/internal';
+export { Refusals } from './denied-writes.ts';
 export { detectLoss } from './detect-loss.ts';
 export { entryGone, isOutage } from './errors.ts';
 export { workUnder } from './held-locks.ts';
 export { checkedHolder, holderOf, holderRules, objectIn } from './holder.ts';
-export { measuredWait } from './traced-wait.ts';
 export { holderOfMutex } from './mutex.ts';
 export {
   checkedName,
@@ -16,6 +16,7 @@ export {
   queueOfEntry,
   recordsSuffix,
 } from './name.ts';
+export { RightsGap } from './permission-retry.ts';
 export {
   noNewKeys,
   readQueue,
@@ -29,12 +30,11 @@ export {
 } from './queue-entry.ts';
 export { type QueueRules, type Relation, waitsBehind } from './queue-rules.ts';
 export { Run, runsOf } from './reentry.ts';
-export { Refusals } from './denied-writes.ts';
-export { RightsGap } from './permission-retry.ts';
 export { releasedAfter, withLimit } from './run-task.ts';
 export { isStopReason } from './stop-reason.ts';
 export { TaskLocks } from './task-locks.ts';
 export { traceTask } from './traced-task.ts';
+export { measuredWait } from './traced-wait.ts';
 export {
   noDeadline,
   WaitDeadline,

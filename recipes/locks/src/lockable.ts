@@ -11,12 +11,12 @@ import {
 import { type LockRequest, tryLock, waitForLock } from './acquisition.ts';
 import type { Lock, Ownership } from './lock.ts';
 import { type LockSpec, lockSpecsOf } from './lock-spec.ts';
-import { measuredWait, type WaitDetails } from './traced-wait.ts';
 import { runsOf } from './reentry.ts';
 import { type RunLimit, runLimitRules, runTask, type Task } from './run-task.ts';
 import { type LockLeaseOptions, type SessionSource, sessionSource } from './session-source.ts';
 import { TaskLocks } from './task-locks.ts';
 import { tracedKindOf } from './traced-task.ts';
+import { measuredWait, type WaitDetails } from './traced-wait.ts';
 
 export interface AcquireOptions {
   /** Aborts the wait. */

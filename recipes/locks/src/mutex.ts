@@ -2,11 +2,11 @@ import type { Client, KeyValue, Session } from '@lockstep/client';
 import { checkedOptions } from '@lockstep/client/internal';
 import {
   holderOf,
+  holderRecord,
   type LockHolder,
   type LockOptions,
   type LockQueue,
   lockRules,
-  holderRecord,
 } from './holder.ts';
 import { Lock, type Ownership } from './lock.ts';
 import { type LockSpec, lockSpecsOf } from './lock-spec.ts';

@@ -22,13 +22,13 @@ import {
   warn,
   whenAborted,
 } from '@lockstep/client/internal';
+import { Refusals } from './denied-writes.ts';
 import { entryGone, LockLostError } from './errors.ts';
 import { newEntryId } from './name.ts';
 import { type Queues, type QueuesRequest, readQueues } from './queue.ts';
 import { countQueue } from './queue-count.ts';
 import type { QueueRules } from './queue-rules.ts';
 import { atTheHead, firstView, lookAhead, type QueueView, viewFromTurn } from './queue-view.ts';
-import { Refusals } from './denied-writes.ts';
 import { noDeadline } from './wait-deadline.ts';
 
 export interface TurnOptions {

@@ -60,7 +60,8 @@ export async function runTask<Held extends Lock, Result>(
     return traceTask(describe, () => task(lock, stop.signal));
   });
   const running = TaskLocks.limit(performing, abort);
-  const limit = maxMs === undefined ? undefined : { lock, maxMs, stop, late: taskTimeoutError(maxMs) };
+  const limit =
+    maxMs === undefined ? undefined : { lock, maxMs, stop, late: taskTimeoutError(maxMs) };
   try {
     return await releasedAfter(limit === undefined ? running : withLimit(running, limit), {
       current: () => lock.current,

@@ -3,11 +3,11 @@ import { checkedOptions } from '@lockstep/client/internal';
 import { LockLostError } from './errors.ts';
 import {
   holderOf,
+  holderRecord,
   type LockHolder,
   type LockOptions,
   lockRules,
   objectIn,
-  holderRecord,
 } from './holder.ts';
 import { Lock, type Ownership } from './lock.ts';
 import { type LockSpec, lockSpecsOf } from './lock-spec.ts';

@@ -13,7 +13,7 @@ import {
   type TurnRule,
 } from '@lockstep/client/internal';
 import { entryGone, LimitMismatchError, NoLimitError } from './errors.ts';
-import { holderOf, type LockHolder, type LockOptions, lockRules, holderRecord } from './holder.ts';
+import { holderOf, holderRecord, type LockHolder, type LockOptions, lockRules } from './holder.ts';
 import { Lock, type Ownership } from './lock.ts';
 import { type LockSpec, lockSpecsOf } from './lock-spec.ts';
 import { Lockable, type TryOptions } from './lockable.ts';

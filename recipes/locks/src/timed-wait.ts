@@ -7,7 +7,9 @@ import type { Shedding } from './shedding.ts';
 import type { WaitDeadline } from './wait-deadline.ts';
 
 /** Ends the attempt of a waiter that is shed. It never reaches the caller. */
-export const shedError: Error = new Error('the lock request was shed because the lock is overloaded');
+export const shedError: Error = new Error(
+  'the lock request was shed because the lock is overloaded',
+);
 
 /** How long before the timeout the holder is looked up, so that the error needn't wait for it. */
 const lookupLeadMs = 250;

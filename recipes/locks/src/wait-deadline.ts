@@ -129,11 +129,13 @@ export class WaitDeadline {
   /** @param isUnused true if nothing uses the signal anymore, so that another wait can reuse it. */
   stop(isUnused = false): void {
     for (const undo of this.#cleanups) undo();
-    if (isUnused && !this.signal.aborted && controllerPool.length < poolSizeMax) controllerPool.push(this.#ended);
+    if (isUnused && !this.signal.aborted && controllerPool.length < poolSizeMax)
+      controllerPool.push(this.#ended);
   }
 
   #endOn(signal: AbortSignal | undefined): void {
-    if (signal !== undefined) this.#cleanups.push(whenAborted(signal, (reason) => this.end(reason)));
+    if (signal !== undefined)
+      this.#cleanups.push(whenAborted(signal, (reason) => this.end(reason)));
   }
 
   /** Rejects with the reason of {@link signal}. */

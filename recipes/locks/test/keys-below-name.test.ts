@@ -77,7 +77,7 @@ test('tryAcquire answers after a few calls while locks with longer names change 
   await cluster.advanceUntil(Promise.all(loops));
 });
 
-test("of 200 concurrent attempts, as many get a permit as the limit allows, with a few calls each", async (t) => {
+test('of 200 concurrent attempts, as many get a permit as the limit allows, with a few calls each', async (t) => {
   const process = new NodeProcess(await startCluster(t, 1));
   const permits = new Semaphore(process.client, 'gpu', { limit: 100 });
   const got = await Promise.all(Array.from({ length: 200 }, () => permits.tryAcquire()));

@@ -252,7 +252,7 @@ test('an unknown option causes one warning', async (t) => {
   ]);
 });
 
-test("in a burst of waiters, 100 join the queue, and all get the lock in order", async (t) => {
+test('in a burst of waiters, 100 join the queue, and all get the lock in order', async (t) => {
   const cluster = await startCluster(t, 1);
   const client = cluster.client();
   const held = await new Mutex(cluster.client(), 'a').acquire();

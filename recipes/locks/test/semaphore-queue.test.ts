@@ -61,7 +61,7 @@ for (const isShared of [true, false]) {
   });
 }
 
-test("an unreachable waiter keeps its share of the limit, but does not hold up those behind it", async (t) => {
+test('an unreachable waiter keeps its share of the limit, but does not hold up those behind it', async (t) => {
   const cluster = await startCluster(t, 1);
   const { waiters, granted } = await fill(cluster, false, 20, { limit: 2 });
   waiters[2].process.cutOff(true);

@@ -291,7 +291,7 @@ for (const how of ['acquire', 'tryAcquire'] as const) {
   });
 }
 
-test("a lock still held after drainMs is freed only when its lease expires; without drainMs, immediately", async () => {
+test('a lock still held after drainMs is freed only when its lease expires; without drainMs, immediately', async () => {
   await using cluster = await createTestCluster();
   for (const [options, leastMs, mostMs] of [
     [{ drainMs: 2_000 }, 8_000, 13_000],

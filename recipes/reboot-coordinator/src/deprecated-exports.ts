@@ -11,12 +11,12 @@ export {
 export {
   /** @deprecated Not meant for applications. */ Coordinator,
 } from './coordinator/coordinator.ts';
-export type {
-  /** @deprecated Not meant for applications. */ HostPreview as Foreseen,
-} from './coordinator/preview.ts';
 export {
   /** @deprecated Not meant for applications. */ withCoordinator,
 } from './coordinator/coordinator-status.ts';
+export type {
+  /** @deprecated Not meant for applications. */ HostPreview as Foreseen,
+} from './coordinator/preview.ts';
 export {
   /** @deprecated Not meant for applications. */ FleetLock,
   /** @deprecated Not meant for applications. */ type FleetLockAnswer,

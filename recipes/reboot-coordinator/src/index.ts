@@ -24,7 +24,12 @@ export type { CoordinatorOptions } from './coordinator/coordinator.ts';
 export type { HoldersToImport, ImportOutcome } from './coordinator/import-holders.ts';
 export type { ObserveOptions } from './coordinator/observe-fleet.ts';
 export { Operator, type OperatorOptions } from './coordinator/operator.ts';
-export type { ConfirmOptions, NowOptions, PauseOptions, Scope } from './coordinator/operator-actions.ts';
+export type {
+  ConfirmOptions,
+  NowOptions,
+  PauseOptions,
+  Scope,
+} from './coordinator/operator-actions.ts';
 export type {
   Change,
   OpenOptions,

@@ -104,7 +104,7 @@ test('a host returns a slot that rests on a stale report once, and without a pen
   await fleet.until(() => backend.drains.length > 0, 20_000);
 });
 
-test("a large backend rewrites a waiting host only when the number of other serving hosts changes by a quarter", async (t) => {
+test('a large backend rewrites a waiting host only when the number of other serving hosts changes by a quarter', async (t) => {
   const fleet = await startFleet(t);
   await fleet.group('web', { limit: { count: 1 } });
   await fleet.run(fleet.operator.pause('fleet', 'a test'));
@@ -120,7 +120,7 @@ test("a large backend rewrites a waiting host only when the number of other serv
   assert.deepEqual(stored, [100, 100, 70, 1, 0]);
 });
 
-test("a drained host serves again immediately when the last other server fails", async (t) => {
+test('a drained host serves again immediately when the last other server fails', async (t) => {
   const { fleet, machines, backend } = await startBackend(t, ['web', 'early'], {
     drainMs: 300_000,
   });
@@ -179,7 +179,7 @@ test('a waiting host names an unreachable stats page once, and waits even on req
   assert.deepEqual(await kinds(), ['later']);
 });
 
-test("the host of the only balancer installs updates, and reboots only on request", async (t) => {
+test('the host of the only balancer installs updates, and reboots only on request', async (t) => {
   const fleet = await startFleet(t, { members: 1 });
   await fleet.group('web', { limit: { count: 1 } });
   await fleet.group('other', { limit: { count: 1 }, balancers: ['http://10.0.0.1:8404/'] });

@@ -24,7 +24,10 @@ async function startTwoGroups(t: TestContext) {
 }
 
 async function failWithV2(fleet: TestFleet, machine: Machine): Promise<void> {
-  Object.assign(machine.habits, { installed: 'v2', comesUp: () => machine.failChecks('no network') });
+  Object.assign(machine.habits, {
+    installed: 'v2',
+    comesUp: () => machine.failChecks('no network'),
+  });
   await fleet.inState(machine.id, 'failed');
   await fleet.pass(5_000);
 }
@@ -49,7 +52,7 @@ for (const scope of ['fleet', { group: 'web' }] as const) {
   });
 }
 
-test("a block outlasts its failures and a timed pause of its version, and keeps its evidence", async (t) => {
+test('a block outlasts its failures and a timed pause of its version, and keeps its evidence', async (t) => {
   const { fleet, web, db } = await startTwoGroups(t);
   await failWithV2(fleet, web);
   await fleet.run(fleet.operator.pause({ version: 'v2' }, 'to look', { forMs: minuteMs }));
@@ -120,7 +123,7 @@ test("below the fleet's threshold, a failure does not halt a group that is its o
   await fleet.inState(second.id, 'done');
 });
 
-test("an unavailable balancer is waited for, and causes no halt or block", async (t) => {
+test('an unavailable balancer is waited for, and causes no halt or block', async (t) => {
   const { fleet, web } = await startTwoGroups(t);
   Object.assign(web.habits, {
     installed: 'v2',
@@ -136,7 +139,7 @@ test("an unavailable balancer is waited for, and causes no halt or block", async
   assert.deepEqual(await stopsOf(fleet), []);
 });
 
-test("the failure of a host that was unhealthy before its reboot causes no halt or block", async (t) => {
+test('the failure of a host that was unhealthy before its reboot causes no halt or block', async (t) => {
   const { fleet, web } = await startTwoGroups(t);
   web.failChecks('it is under maintenance');
   await fleet.pass(30_000);
@@ -147,7 +150,7 @@ test("the failure of a host that was unhealthy before its reboot causes no halt 
   assert.deepEqual(await stopsOf(fleet), []);
 });
 
-test("a soak period longer than the other deadlines fails no host, even if a check fails during it", async (t) => {
+test('a soak period longer than the other deadlines fails no host, even if a check fails during it', async (t) => {
   const { fleet, web } = await startTwoGroups(t);
   await fleet.group('web', { soakMs: 5 * minuteMs });
   web.habits.installed = 'v2';

@@ -52,7 +52,7 @@ for (const canary of ['web', 'early']) {
   describe(
     canary === 'web' ? 'a group that is its own canary' : 'a group with another canary',
     () => {
-      test("a failure blocks the update without halting the group, and only resuming that update unblocks it", async (t) => {
+      test('a failure blocks the update without halting the group, and only resuming that update unblocks it', async (t) => {
         const { fleet, a, b } = await start(t, canary);
         await failV2(fleet, a);
         assert.deepEqual(await stopsOf(fleet), ['v2']);
@@ -65,7 +65,7 @@ for (const canary of ['web', 'early']) {
         assert.deepEqual(await stopsOf(fleet), []);
       });
 
-      test("a canary that stays unhealthy blocks the update, once", async (t) => {
+      test('a canary that stays unhealthy blocks the update, once', async (t) => {
         const { fleet, a, b } = await start(t, canary);
         await passV2(fleet, a, b);
         a.failChecks('slow');
@@ -79,7 +79,7 @@ for (const canary of ['web', 'early']) {
         assert.deepEqual(await stopsOf(fleet), []);
       });
 
-      test("a canary that leaves while unhealthy blocks the update", async (t) => {
+      test('a canary that leaves while unhealthy blocks the update', async (t) => {
         const { fleet, a, b } = await start(t, canary);
         await passV2(fleet, a, b);
         a.failChecks('slow');
@@ -94,7 +94,7 @@ for (const canary of ['web', 'early']) {
         );
       });
 
-      test("a rollback with a slot blocks the update, and its return blocks nothing", async (t) => {
+      test('a rollback with a slot blocks the update, and its return blocks nothing', async (t) => {
         const { fleet, a, b } = await start(t, canary);
         await passV2(fleet, a, b);
         a.habits.installed = 'v1';
@@ -168,7 +168,7 @@ for (const [when, waitMs, isReleased] of [
   }
 }
 
-test("a healthy canary that leaves gracefully blames no update", async (t) => {
+test('a healthy canary that leaves gracefully blames no update', async (t) => {
   const { fleet, a, b } = await start(t, 'web');
   await passV2(fleet, a, b);
   a.stopAgent();
@@ -176,7 +176,7 @@ test("a healthy canary that leaves gracefully blames no update", async (t) => {
   assert.deepEqual(await stopsOf(fleet), []);
 });
 
-test("a brief check failure restarts the canary period, and one after that period blames nothing", async (t) => {
+test('a brief check failure restarts the canary period, and one after that period blames nothing', async (t) => {
   const { fleet, a, b } = await start(t, 'early');
   await passV2(fleet, a, b);
   await fleet.pass(4 * minuteMs);
@@ -213,7 +213,7 @@ for (const [how, takeOut] of [
   });
 }
 
-test("after a block, the group takes a newer update automatically", async (t) => {
+test('after a block, the group takes a newer update automatically', async (t) => {
   const { fleet, a, b } = await start(t, 'web');
   await passV2(fleet, a, b);
   a.failChecks('slow');
@@ -230,14 +230,14 @@ test('a threshold that a user has set stays', async (t) => {
   assert.deepEqual(await stopsOf(fleet), []);
 });
 
-test("the rollout is also halted if a host does not know its next version", async (t) => {
+test('the rollout is also halted if a host does not know its next version', async (t) => {
   const { fleet, a } = await start(t, 'web');
   fleet.add('blind', { group: 'web', ...times });
   await failV2(fleet, a);
   assert.deepEqual(await stopsOf(fleet), ['web', 'v2']);
 });
 
-test("a manual reboot held up by a block hides no update, and the host learns what is blocked", async (t) => {
+test('a manual reboot held up by a block hides no update, and the host learns what is blocked', async (t) => {
   const { fleet, a } = await start(t, 'web');
   const told = [];
   let pending = [];
@@ -298,7 +298,7 @@ for (const [what, happen] of [
   });
 }
 
-test("a manual rollback blocks the kernel even in a group that is not a canary", async (t) => {
+test('a manual rollback blocks the kernel even in a group that is not a canary', async (t) => {
   const { fleet, a, b } = await start(t, 'early');
   await passV2(fleet, a, b);
   await fleet.inState('b', 'done');
@@ -308,7 +308,7 @@ test("a manual rollback blocks the kernel even in a group that is not a canary",
   assert.deepEqual(await stopsOf(fleet), ['v2']);
 });
 
-test("a host that does not return from a manual reboot halts its group, but blocks no kernel", async (t) => {
+test('a host that does not return from a manual reboot halts its group, but blocks no kernel', async (t) => {
   const { fleet, a } = await start(t, 'web');
   a.habits.returns = false;
   await fleet.run(fleet.operator.now('a'));
@@ -316,7 +316,7 @@ test("a host that does not return from a manual reboot halts its group, but bloc
   assert.deepEqual(await stopsOf(fleet), ['web']);
 });
 
-test("a package that is downgraded before the checks have passed is blocked", async (t) => {
+test('a package that is downgraded before the checks have passed is blocked', async (t) => {
   const { fleet, a, b } = await start(t, 'web');
   const state = offer(a, ['libc=2']);
   await fleet.inState('a', 'verifying');
@@ -419,7 +419,7 @@ for (const [what, update] of Object.entries(updatesWithoutVersion)) {
   });
 }
 
-test("a host whose agent shut down gracefully blames no update, unless it freezes after a restart", async (t) => {
+test('a host whose agent shut down gracefully blames no update, unless it freezes after a restart', async (t) => {
   for (const freezes of [false, true]) {
     const { fleet } = await start(t, 'web');
     const c = fleet.add('c', { group: 'web', ...times });
@@ -436,7 +436,7 @@ test("a host whose agent shut down gracefully blames no update, unless it freeze
   }
 });
 
-test("removing a canary that a libc update has frozen blocks that update", async (t) => {
+test('removing a canary that a libc update has frozen blocks that update', async (t) => {
   const { fleet, a } = await start(t, 'web');
   updatesWithoutVersion['a reboot for libc'](a);
   await fleet.inState('a', 'done');
@@ -446,7 +446,7 @@ test("removing a canary that a libc update has frozen blocks that update", async
   assert.deepEqual(await stopsOf(fleet), ['v1']);
 });
 
-test("removing a frozen canary blocks a kernel that another canary also runs", async (t) => {
+test('removing a frozen canary blocks a kernel that another canary also runs', async (t) => {
   const { fleet, a } = await start(t, 'early');
   const c = add(fleet, 'c', 'early');
   for (const { habits } of [a, c]) habits.installed = 'v2';
@@ -464,7 +464,7 @@ function takeBack({ installer }: Machine, found): void {
   };
 }
 
-test("a downgraded package that is on hold is blocked, even while the host may not reboot", async (t) => {
+test('a downgraded package that is on hold is blocked, even while the host may not reboot', async (t) => {
   const { fleet, a } = await start(t, 'web');
   offer(a, ['libc=2']);
   await fleet.inState('a', 'done');
@@ -488,7 +488,7 @@ test('a package that the canary no longer has goes to one more host alone', asyn
   );
 });
 
-test("a package that an installation skips counts as neither tested nor downgraded", async (t) => {
+test('a package that an installation skips counts as neither tested nor downgraded', async (t) => {
   const { fleet, a } = await start(t, 'web');
   const state = offer(a, ['kept=2', 'libc=2']);
   a.installer.install = async () => {

@@ -128,7 +128,7 @@ for (const [how, isHealthy, expected] of [
   });
 }
 
-test("a blocked kernel exempts the hosts that run it, until a library fails under its name", async (t) => {
+test('a blocked kernel exempts the hosts that run it, until a library fails under its name', async (t) => {
   const { fleet, first, second, blocked, has, tested, rolledOut } = await start(t, {
     installs: false,
   });
@@ -150,7 +150,7 @@ test("a blocked kernel exempts the hosts that run it, until a library fails unde
   assert.equal(has(second, 'libc=3'), false);
 });
 
-test("pausing the running kernel exempts no host", async (t) => {
+test('pausing the running kernel exempts no host', async (t) => {
   const { site, fleet, second, rolledOut } = await start(t, { installs: false });
   await rolledOut('linux', 'v2');
   second.machine.crash();

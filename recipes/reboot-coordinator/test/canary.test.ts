@@ -79,7 +79,7 @@ test('a canary group must exist, must not wait in a circle, and cannot be remove
   );
 });
 
-test("a dead canary has not tested its version, and its canary period restarts after a crash", async (t) => {
+test('a dead canary has not tested its version, and its canary period restarts after a crash', async (t) => {
   const { fleet, canary, first } = await startGroups(t);
   await fleet.group('web', { canaryForMs: 10 * minuteMs });
   for (const { habits } of [canary, first]) habits.installed = 'v2';
@@ -93,7 +93,7 @@ test("a dead canary has not tested its version, and its canary period restarts a
   await fleet.inState('web-1', 'done');
 });
 
-test("the time that a canary was unhealthy does not count, even after its rollback", async (t) => {
+test('the time that a canary was unhealthy does not count, even after its rollback', async (t) => {
   const { fleet, canary, first } = await startGroups(t);
   await fleet.group('web', { canaryForMs: 10 * minuteMs });
   for (const { habits } of [canary, first]) habits.installed = 'v2';
@@ -107,7 +107,7 @@ test("the time that a canary was unhealthy does not count, even after its rollba
   assert.equal(await whyNot(fleet, 'web-1'), 'no host in canary group early is running v2 yet');
 });
 
-test("hosts wait while a canary is down with their version, even if its failure blocked nothing", async (t) => {
+test('hosts wait while a canary is down with their version, even if its failure blocked nothing', async (t) => {
   const { fleet, canary, first } = await startGroups(t);
   await fleet.group('web', { canaryForMs: minuteMs });
   canary.habits.installed = 'v2';
@@ -123,7 +123,7 @@ test("hosts wait while a canary is down with their version, even if its failure 
   assert.match((await whyNot(fleet, 'web-1')) ?? '', /^in group early, canary early-2 has failed/);
 });
 
-test("a manual reboot need not wait for a canary that has never run the current version of the host", async (t) => {
+test('a manual reboot need not wait for a canary that has never run the current version of the host', async (t) => {
   const { fleet, first } = await startGroups(t);
   Object.assign(first, { running: 'v0', target: async () => 'v0' });
   first.habits.installed = 'v0';

@@ -38,7 +38,7 @@ const reasons = {
   'a pause of the host': ({ fleet }) => fleet.run(fleet.operator.pause({ host: 'a' })),
   'the end of the order': ({ fleet }) => fleet.run(fleet.operator.resume({ host: 'a' })),
   'a blackout': ({ fleet }) => fleet.group('web', { blackouts: ['daily 00:00-24:00'] }),
-  'the failure of a neighbour': async ({ fleet, b }) => {
+  'the failure of a neighbor': async ({ fleet, b }) => {
     b.failChecks('too much load');
     await fleet.until(({ hosts }) => hosts.some(({ unfit }) => unfit !== undefined));
   },
@@ -56,7 +56,7 @@ for (const [reason, happen] of Object.entries(reasons)) {
   });
 }
 
-test("a drain that is not canceled runs to completion, and stays in effect when the host goes down", async (t) => {
+test('a drain that is not canceled runs to completion, and stays in effect when the host goes down', async (t) => {
   const scene = await startDrain(t);
   await scene.fleet.pass(waitMs - 10_000);
   assert.deepEqual([scene.isDrained, scene.a.boots], [true, 1]);
@@ -64,7 +64,7 @@ test("a drain that is not canceled runs to completion, and stays in effect when 
   assert.deepEqual([scene.a.boots, scene.calledOff.aborted], [2, false]);
 });
 
-test("a group-wide check that fails because of the drain does not cancel every drain", async (t) => {
+test('a group-wide check that fails because of the drain does not cancel every drain', async (t) => {
   const { fleet, a } = await startDrain(t, (scene) => {
     for (const { habits } of [scene.a, scene.b])
       habits.checks = () => (scene.isDrained ? red : { isGreen: true });

@@ -23,7 +23,7 @@ test('no host reboots while a condition is not met, and the status has the reaso
   await fleet.inState('web-1', 'done', 120_000);
 });
 
-test("an unmet condition without a reason does not halt the fleet", async (t) => {
+test('an unmet condition without a reason does not halt the fleet', async (t) => {
   const fleet = await startFleet(t);
   await fleet.group('web', { limit: { count: 1 }, conditions: ['command:check'] });
   const [machine] = fleet.addGroup('web', 1);
@@ -36,7 +36,7 @@ test("an unmet condition without a reason does not halt the fleet", async (t) =>
   await fleet.inState('web-1', 'done');
 });
 
-test("a fleet condition applies to all groups, even for a manual reboot", async (t) => {
+test('a fleet condition applies to all groups, even for a manual reboot', async (t) => {
   const fleet = await startFleet(t);
   await fleet.run(fleet.operator.setFleet({ conditions: ['tcp:gateway:443'] }));
   await fleet.group('web', { limit: { count: 1 } });

@@ -14,7 +14,7 @@ async function idsIn(fleet: TestFleet): Promise<string[]> {
   return (await fleet.status()).hosts.map(({ id }) => id);
 }
 
-test("a host whose agent is stopped permanently counts as down at first, and then leaves the fleet", async (t) => {
+test('a host whose agent is stopped permanently counts as down at first, and then leaves the fleet', async (t) => {
   const fleet = await startFleet(t);
   await fleet.group('web', { limit: { count: 1 }, overdueAfterMs: 180_000 });
   const [gone, next] = fleet.addGroup('web', 2, { decommissionOnStop: true });

@@ -66,7 +66,7 @@ test('an agent that waits in an undeclared group is recorded once, also if the c
   );
 });
 
-test("the history of a host includes its operator requests, also when looked up by name", async (t) => {
+test('the history of a host includes its operator requests, also when looked up by name', async (t) => {
   const fleet = await startFleet(t);
   await fleet.group('web', { limit: { count: 1 } });
   fleet.add('id-1', { group: 'web', name: 'front' });

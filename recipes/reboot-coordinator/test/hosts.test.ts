@@ -64,7 +64,7 @@ test('a host returns its slot when its drain command fails, and the next host ge
   await fleet.inState('web-1', 'done');
 });
 
-test("a host waits longer after each failed drain, until an operator request or another cause", async (t) => {
+test('a host waits longer after each failed drain, until an operator request or another cause', async (t) => {
   const fleet = await startFleet(t);
   await fleet.group('web', { limit: { count: 1 } });
   const [host] = fleet.addGroup('web', 1);
@@ -99,7 +99,7 @@ test("a host waits longer after each failed drain, until an operator request or 
   assert.equal(await pauseAfter(5), 5);
 });
 
-test("a host also waits longer if its checks fail after each failed drain", async (t) => {
+test('a host also waits longer if its checks fail after each failed drain', async (t) => {
   const fleet = await startFleet(t);
   await fleet.group('web', { limit: { count: 1 } });
   const [host] = fleet.addGroup('web', 1);
@@ -216,7 +216,7 @@ test('a reboot fails but the slot is released when the host boots into its old v
   assert.equal((await fleet.status()).groups[0]?.taken, 0, 'it serves, so it takes no slot');
 });
 
-test("a host keeps its slot until its checks have passed for the soak period", async (t) => {
+test('a host keeps its slot until its checks have passed for the soak period', async (t) => {
   const fleet = await startFleet(t);
   await fleet.group('web', { limit: { count: 1 }, soakMs: 60_000 });
   const [first, second] = fleet.addGroup('web', 2, { verifyWithinMs: 120_000 });
@@ -446,7 +446,7 @@ test('a boot that began before the reboot does not prove that the host is back',
   await fleet.inState('web-1', 'done');
 });
 
-test("an unhealthy host uses up a slot, and reboots only on request", async (t) => {
+test('an unhealthy host uses up a slot, and reboots only on request', async (t) => {
   const fleet = await startFleet(t);
   await fleet.group('web', { limit: { count: 1 } });
   const [first, second] = fleet.addGroup('web', 2);
@@ -476,7 +476,7 @@ test("an unhealthy host uses up a slot, and reboots only on request", async (t) 
   assert.equal((await fleet.host('web-1')).unfit, undefined);
 });
 
-test("a host that returns from a crash uses up a slot until its checks have passed for the soak period", async (t) => {
+test('a host that returns from a crash uses up a slot until its checks have passed for the soak period', async (t) => {
   const fleet = await startFleet(t);
   await fleet.group('web', { limit: { count: 1 }, soakMs: 60_000 });
   const [first, second] = fleet.addGroup('web', 2);
@@ -578,7 +578,7 @@ test('an agent keeps its poll interval when the reason of the reboot changes in 
   assert.ok(looks - before <= 7, `${looks - before} looks in a minute, of one every 10 s`);
 });
 
-test("status says why a host is stuck after its reboot, and that its agent is gone", async (t) => {
+test('status says why a host is stuck after its reboot, and that its agent is gone', async (t) => {
   const fleet = await startFleet(t);
   await fleet.group('web', { limit: { count: 1 }, soakMs: 5_000 });
   const [machine] = fleet.addGroup('web', 1);
@@ -601,7 +601,7 @@ test("status says why a host is stuck after its reboot, and that its agent is go
   assert.equal(unfit, undefined);
 });
 
-test("a custom host that gives no reasons gets its slot back, and the fleet continues", async (t) => {
+test('a custom host that gives no reasons gets its slot back, and the fleet continues', async (t) => {
   const fleet = await startFleet(t);
   await fleet.group('web', { limit: { count: 1 }, soakMs: 1_000 });
   const [silent, other] = fleet.addGroup('web', 2, { verifyWithinMs: 20_000 });
@@ -622,7 +622,7 @@ test("a custom host that gives no reasons gets its slot back, and the fleet cont
   await fleet.inState('web-2', 'done');
 });
 
-test("a custom host that returns empty versions does not halt the fleet", async (t) => {
+test('a custom host that returns empty versions does not halt the fleet', async (t) => {
   const fleet = await startFleet(t);
   await fleet.group('web', { limit: { count: 1 } });
   const [silent, other] = fleet.addGroup('web', 2);

@@ -31,7 +31,7 @@ async function patchedText(fleet: TestFleet): Promise<string> {
   return patchLines(patchReport(await fleet.status()), 10).join('\n');
 }
 
-test("during an installation a host requests no slot, even for a manual reboot, and no alert is sent for an hour", async (t) => {
+test('during an installation a host requests no slot, even for a manual reboot, and no alert is sent for an hour', async (t) => {
   const { fleet, a } = await twoHosts(t);
   Object.assign(a.habits, { installed: 'v2', obstacle: installing });
   await fleet.pass(15_000);
@@ -95,7 +95,7 @@ for (const look of [1, 2]) {
   });
 }
 
-test("a host with half-installed packages is reported immediately, and reboots only if requested individually", async (t) => {
+test('a host with half-installed packages is reported immediately, and reboots only if requested individually', async (t) => {
   const { fleet, a } = await twoHosts(t);
   Object.assign(a.habits, { installed: 'v2', obstacle: halfInstalled });
   await fleet.run(fleet.operator.nowInGroup('web', ''));
@@ -142,7 +142,7 @@ test('reboots that bring no new version end in quarantine, also if the host know
   assert.deepEqual([a.boots, (await fleet.host(a.id)).isQuarantined], [4, true]);
 });
 
-test("a service that is dead after the reboot halts the rollout at the first host", async (t) => {
+test('a service that is dead after the reboot halts the rollout at the first host', async (t) => {
   const { fleet, a, b } = await twoHosts(t);
   for (const { habits } of [a, b]) {
     habits.services = ['cron', 'web'];
@@ -211,7 +211,7 @@ test('status names what a drain waits for, and the time that is left', async (t)
   assert.match(await statusText(fleet, a.id), /it is waiting for alice \(up to [23] ?m.* more\)/);
 });
 
-test("status names the failing check of an overdue host that has come back, and a later reason", async (t) => {
+test('status names the failing check of an overdue host that has come back, and a later reason', async (t) => {
   const { fleet, a } = await twoHosts(t, { overdueAfterMs: minuteMs });
   Object.assign(a.habits, { installed: 'v2', downMs: 2 * minuteMs });
   a.habits.goesDown = () => a.failChecks('port 80 is closed');
@@ -275,7 +275,7 @@ for (const [runs, state] of [
   });
 }
 
-test("a pause or an operator request without a reason is readable", async (t) => {
+test('a pause or an operator request without a reason is readable', async (t) => {
   const { fleet, a } = await twoHosts(t);
   await fleet.run(fleet.operator.pause({ version: 'v9' }));
   await fleet.run(fleet.operator.now(a.id));

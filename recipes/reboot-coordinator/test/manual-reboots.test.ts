@@ -57,7 +57,7 @@ test('a pause does not shorten an earlier one', async (t) => {
   assert.deepEqual([machine.boots, longer], [1, ['a freeze']]);
 });
 
-test("a manual reboot request survives failed drains, with growing delays, and a pause of its host", async (t) => {
+test('a manual reboot request survives failed drains, with growing delays, and a pause of its host', async (t) => {
   const fleet = await startFleet(t);
   await fleet.group('web', { limit: { count: 2 } });
   const [failing = assert.fail(), paused = assert.fail()] = fleet.addGroup('web', 2, slow);
@@ -74,7 +74,7 @@ test("a manual reboot request survives failed drains, with growing delays, and a
   assert.deepEqual([failing.boots, paused.boots], [2, 2]);
 });
 
-test("a request canceled during the drain causes no reboot, but one that expires then does", async (t) => {
+test('a request canceled during the drain causes no reboot, but one that expires then does', async (t) => {
   const fleet = await startFleet(t);
   await fleet.group('web', { limit: { count: 1 } });
   const [machine = assert.fail()] = fleet.addGroup('web', 1);
@@ -93,7 +93,7 @@ test("a request canceled during the drain causes no reboot, but one that expires
   assert.equal(machine.boots, 2);
 });
 
-test("a request canceled during the final checks causes no reboot, even with a broken source", async (t) => {
+test('a request canceled during the final checks causes no reboot, even with a broken source', async (t) => {
   const fleet = await startFleet(t);
   await fleet.group('web', { limit: { count: 1 } });
   const [machine = assert.fail()] = fleet.addGroup('web', 1);
@@ -117,7 +117,7 @@ test("a request canceled during the final checks causes no reboot, even with a b
   );
 });
 
-test("a host that still holds its slot after a reboot rejects a request, which the release would clear", async (t) => {
+test('a host that still holds its slot after a reboot rejects a request, which the release would clear', async (t) => {
   const fleet = await startFleet(t);
   await fleet.group('web', { limit: { count: 1 }, soakMs: 60_000 });
   const [machine = assert.fail()] = fleet.addGroup('web', 1);
@@ -179,7 +179,7 @@ test('a version that failed is permitted again without closing the breakers', as
   assert.equal((await fleet.status()).groups[0]?.isBreakerOpen, true);
 });
 
-test("one host reboots outside the windows on request, within the limit, and no other host does", async (t) => {
+test('one host reboots outside the windows on request, within the limit, and no other host does', async (t) => {
   const fleet = await startFleet(t);
   await fleet.group('web', { limit: { count: 1 }, windows: ['2049-01-01 00:00-01:00'] });
   const machines = fleet.addGroup('web', 3, slow);
@@ -205,7 +205,7 @@ test("one host reboots outside the windows on request, within the limit, and no 
   assert.equal(ordered?.reason, 'outside the maintenance windows: an exploit');
 });
 
-test("a request to reboot outside the windows expires after an hour", async (t) => {
+test('a request to reboot outside the windows expires after an hour', async (t) => {
   const fleet = await startFleet(t);
   await fleet.group('web', { limit: { count: 1 }, windows: ['2049-01-01 00:00-01:00'] });
   const [down, ordered] = fleet.addGroup('web', 2, slow);

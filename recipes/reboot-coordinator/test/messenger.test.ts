@@ -130,7 +130,7 @@ for (const [isPermanent, text] of [
   });
 }
 
-test("a host that stays unhealthy is reported after ten minutes, even if no host is waiting", async (t) => {
+test('a host that stays unhealthy is reported after ten minutes, even if no host is waiting', async (t) => {
   const { fleet, heard, machines } = await startWeb(t);
   await fleet.run(fleet.operator.pause({ host: 'web-2' }));
   for (const machine of machines.slice(0, 2)) machine.failChecks('it answers 503');

@@ -208,7 +208,7 @@ for (const [how, begin] of Object.entries(loops)) {
   });
 }
 
-test("a request for a group reboots each host once, the primary last, however often it is repeated", async (t) => {
+test('a request for a group reboots each host once, the primary last, however often it is repeated', async (t) => {
   const { fleet, machines } = await startWeb(t);
   Object.assign(machines[0], { isLast: async () => true });
   for (const round of [1, 2, 3, 4]) {
@@ -243,7 +243,7 @@ test('the undrain waits until the host is ready, and the status says why', async
   assert.deepEqual([undrains, unfit], [1, undefined]);
 });
 
-test("a host whose target command fails waits while a version is paused, and an operator is notified", async (t) => {
+test('a host whose target command fails waits while a version is paused, and an operator is notified', async (t) => {
   const { fleet, machines } = await startWeb(t);
   await fleet.run(fleet.operator.pause({ version: 'v2' }, 'it is broken'));
   machines[0].need({ needed: 'yes', reason: 'an update', targetFault: 'exit code 1' });
@@ -254,7 +254,7 @@ test("a host whose target command fails waits while a version is paused, and an 
   await fleet.inState('web-1', 'rebooting');
 });
 
-test("a manual reboot of a host with an unknown target waits while a version is paused", async (t) => {
+test('a manual reboot of a host with an unknown target waits while a version is paused', async (t) => {
   const { fleet, machines } = await startWeb(t);
   for (const machine of machines)
     Object.assign(machine, { nextVersion: async () => ({ targetFault: 'exit code 1' }) });
@@ -265,7 +265,7 @@ test("a manual reboot of a host with an unknown target waits while a version is 
   assert.deepEqual(await told(fleet, 'granted'), []);
 });
 
-test("a manual reboot does not boot a host into a paused version", async (t) => {
+test('a manual reboot does not boot a host into a paused version', async (t) => {
   const { fleet, machines } = await startWeb(t);
   for (const machine of machines) Object.assign(machine, { target: async () => 'v2' });
   await fleet.run(fleet.operator.pause({ version: 'v2' }, 'it is broken'));
@@ -296,7 +296,7 @@ test('a host that notices an update asks for its reboot before the next poll', a
   assert.equal(patchReport(await fleet.status()).isPatched, false);
 });
 
-test("an unhealthy waiting host does not hide a later cause of a stall", async (t) => {
+test('an unhealthy waiting host does not hide a later cause of a stall', async (t) => {
   const { fleet, machines } = await startWeb(t);
   await fleet.group('web', { limit: { count: 2 }, conditions: ['key:idle'] });
   machines[0].failChecks('refused');

@@ -145,7 +145,7 @@ test('an operator opens a group outside of its windows for some time', async (t)
   assert.equal(machines.filter(({ boots }) => boots === 2).length, 2, 'the order has ended');
 });
 
-test("repeated failures halt the rollout of a group until an operator resumes it", async (t) => {
+test('repeated failures halt the rollout of a group until an operator resumes it', async (t) => {
   const fleet = await startFleet(t);
   await fleet.group('web', { limit: { count: 1 }, breakAfter: 2, writeOff: 5 });
   const machines = fleet.addGroup('web', 6, { verifyWithinMs: 30_000 });
@@ -374,7 +374,7 @@ test('a paused host or group does not reboot until it is resumed, even if the ho
   await fleet.inState('web-2', 'done');
 });
 
-test("a host reboots first when an operator requests it, even if no reboot is needed", async (t) => {
+test('a host reboots first when an operator requests it, even if no reboot is needed', async (t) => {
   const fleet = await startFleet(t);
   await fleet.group('web', { limit: { count: 1 } });
   const machines = fleet.addGroup('web', 4);
@@ -389,7 +389,7 @@ test("a host reboots first when an operator requests it, even if no reboot is ne
   assert.equal(machines[3]?.boots, 2);
 });
 
-test("a manual reboot does not wait for others even if the host must go last", async (t) => {
+test('a manual reboot does not wait for others even if the host must go last', async (t) => {
   const fleet = await startFleet(t);
   await fleet.group('db', { limit: { count: 1 } });
   const [primary] = fleet.addGroup('db', 2);
@@ -415,7 +415,7 @@ test('no slots are granted when a policy is invalid, and the status has the key 
   assert.equal(first.boots, 1);
 });
 
-test("a halted rollout also applies to hosts that hold a slot but have not rebooted", async (t) => {
+test('a halted rollout also applies to hosts that hold a slot but have not rebooted', async (t) => {
   const fleet = await startFleet(t);
   await fleet.group('web', { limit: { count: 2 }, breakAfter: 1 });
   const [first, second] = fleet.addGroup('web', 2);
@@ -478,7 +478,7 @@ test('hosts that must go last reboot one at a time', async (t) => {
   assert.equal(fleet.monitor.mostDown.get('db'), 1);
 });
 
-test("a host that must go last does not wait for others if it is unhealthy and has an operator request", async (t) => {
+test('a host that must go last does not wait for others if it is unhealthy and has an operator request', async (t) => {
   const fleet = await startFleet(t);
   await fleet.group('db', { limit: { count: 1 } });
   const machines = fleet.addGroup('db', 2);

@@ -8,11 +8,11 @@ import type { Machine, TestFleet } from './support/fleet.ts';
 const red = { isGreen: false, why: 'a database is missing' } as const;
 
 const troubles: Record<string, [RegExp, (fleet: TestFleet, other: Machine) => unknown]> = {
-  'the service of a neighbour dies': [
+  'the service of a neighbor dies': [
     /db-2 is failing its checks$/,
     (_, other) => other.failChecks('refused'),
   ],
-  'a neighbour loses power': [/db-2 has not yet rerun its checks/, (_, other) => other.remove()],
+  'a neighbor loses power': [/db-2 has not yet rerun its checks/, (_, other) => other.remove()],
   'a condition fails': [
     /a backup runs$/,
     (fleet) => Object.assign(fleet, { unmet: 'a backup runs' }),
@@ -42,7 +42,7 @@ for (const [what, [reason, happen]] of Object.entries(troubles)) {
   });
 }
 
-test("a host undrains and waits if its canary becomes unhealthy during the drain", async (t) => {
+test('a host undrains and waits if its canary becomes unhealthy during the drain', async (t) => {
   const { fleet, machines } = await startDatabases(t);
   await fleet.group('early', { limit: { count: 1 } });
   await fleet.group('db', { canary: 'early', canaryForMs: 1_000 });
@@ -96,7 +96,7 @@ test('a host keeps its slot while its shutdown is scheduled, also when it is ove
   assert.equal(drained.has(first), false);
 });
 
-test("a neighbor that is unhealthy because of the drain must still be alive", async (t) => {
+test('a neighbor that is unhealthy because of the drain must still be alive', async (t) => {
   const { fleet, machines, drained } = await startDatabases(t);
   const [first, second] = machines;
   for (const { habits } of machines)
@@ -109,7 +109,7 @@ test("a neighbor that is unhealthy because of the drain must still be alive", as
   assert.deepEqual([first.boots, (await reasonsOf(fleet, 'given back')).length], [1, 2]);
 });
 
-test('no host is drained while a neighbour has died unnoticed', async (t) => {
+test('no host is drained while a neighbor has died unnoticed', async (t) => {
   const { fleet, machines } = await startDatabases(t);
   machines[2].remove();
   await fleet.run(fleet.operator.now('db-1', 'a test'));
@@ -119,7 +119,7 @@ test('no host is drained while a neighbour has died unnoticed', async (t) => {
   assert.deepEqual(await reasonsOf(fleet, 'granted'), []);
 });
 
-test("a cluster-wide check lets no host reboot while one database is dead, except on request", async (t) => {
+test('a cluster-wide check lets no host reboot while one database is dead, except on request', async (t) => {
   const { fleet, machines } = await startDatabases(t);
   await fleet.run(fleet.operator.pause('fleet', 'not yet'));
   await fleet.run(fleet.operator.now('db-1', 'while all is well'));
@@ -139,7 +139,7 @@ test("a cluster-wide check lets no host reboot while one database is dead, excep
   );
 });
 
-test("checks and conditions that fail because of the drain delay each host once, even for a manual reboot", async (t) => {
+test('checks and conditions that fail because of the drain delay each host once, even for a manual reboot', async (t) => {
   const { fleet, machines, drained } = await startDatabases(t, { conditions: ['key:whole'] });
   fleet.checkConditions = () => (drained.size === 0 ? undefined : red.why);
   for (const { habits } of machines)
@@ -154,7 +154,7 @@ test("checks and conditions that fail because of the drain delay each host once,
   assert.equal((await reasonsOf(fleet, 'given back')).length, 3);
 });
 
-test("a neighbor that fails whenever it gets the load of a drained host always cancels the reboot", async (t) => {
+test('a neighbor that fails whenever it gets the load of a drained host always cancels the reboot', async (t) => {
   const { fleet, machines, drained } = await startDatabases(t);
   const [first, second] = machines;
   for (const { habits } of [first, second])
@@ -205,7 +205,7 @@ test('a host that was removed during its reboot counts as down until it is undra
   assert.equal(drained.size, 0);
 });
 
-test("a condition that fails differently during the second drain cancels the reboot again", async (t) => {
+test('a condition that fails differently during the second drain cancels the reboot again', async (t) => {
   const { fleet, machines, drained } = await startDatabases(t, { conditions: ['key:alerts'] });
   fleet.checkConditions = () => (drained.size === 0 ? undefined : firing);
   let firing = 'firing: DatabaseDown';
@@ -217,7 +217,7 @@ test("a condition that fails differently during the second drain cancels the reb
   assert.match((await reasonsOf(fleet, 'given back')).at(-1) ?? '', /DiskFull$/);
 });
 
-test("a backup that starts during two drains, hours apart, cancels both reboots", async (t) => {
+test('a backup that starts during two drains, hours apart, cancels both reboots', async (t) => {
   const { fleet, machines } = await startDatabases(t, { conditions: ['key:idle'] });
   await nearEndOfDrain(fleet, machines[0]);
   fleet.unmet = 'a backup runs';
@@ -244,7 +244,7 @@ test('a host whose drain may have broken a condition tries again before the othe
   );
 });
 
-test("a request for an unhealthy host does not bypass the limit after that host has recovered", async (t) => {
+test('a request for an unhealthy host does not bypass the limit after that host has recovered', async (t) => {
   const { fleet, machines } = await startDatabases(t);
   const [first, second] = machines;
   await fleet.run(fleet.operator.pause('fleet', 'not yet'));

@@ -27,7 +27,7 @@ test('a host whose drain and undrain have failed reboots later, and is not done 
   assert.equal(host.boots, 2);
 });
 
-test("a host keeps its slot if a service does not restart after a canceled reboot", async (t) => {
+test('a host keeps its slot if a service does not restart after a canceled reboot', async (t) => {
   const { fleet, host, habits } = await startHost(t);
   Object.assign(habits, { installed: 'v2', services: ['web.service'] });
   habits.drains = async () => {
@@ -66,7 +66,7 @@ test('a host that is back undrains while the store is away', async (t) => {
   await fleet.inState('web-1', 'done');
 });
 
-test("an operator request made after the boot, but before the agent reports back, is carried out", async (t) => {
+test('an operator request made after the boot, but before the agent reports back, is carried out', async (t) => {
   const { fleet, host, habits } = await startHost(t);
   habits.installed = 'v2';
   await fleet.inState('web-1', 'rebooting');
@@ -80,7 +80,7 @@ test("an operator request made after the boot, but before the agent reports back
   assert.equal(host.boots, 3);
 });
 
-test("a source whose reason starts like that of an operator request reboots its host", async (t) => {
+test('a source whose reason starts like that of an operator request reboots its host', async (t) => {
   const { fleet, host } = await startHost(t);
   host.need({ needed: 'yes', reason: 'ordered by patch management' });
   await fleet.inState('web-1', 'verifying');

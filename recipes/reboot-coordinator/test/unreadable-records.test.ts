@@ -134,7 +134,7 @@ test('decisions and descriptions survive any damaged record, and no host reboots
   fc.assert(ofHistory, runs(1_000));
 });
 
-test("agents, the coordinator and the message sender keep running after any damaged record", async (t) => {
+test('agents, the coordinator and the message sender keep running after any damaged record', async (t) => {
   noUnhandledRejections(t);
   const { cluster, client, operator, run, kvs, ended, close } = await startFleet();
   t.after(close);

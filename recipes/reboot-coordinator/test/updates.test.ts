@@ -45,7 +45,7 @@ test('hosts install one at a time, reboot only for a kernel, and count as unpatc
   assert.deepEqual([first.loader.kept, (await site.told('granted')).length], ['v2', 3]);
 });
 
-test("a host waits for the canary only if it has a package that the canary has not tested", async (t) => {
+test('a host waits for the canary only if it has a package that the canary has not tested', async (t) => {
   const { site, fleet, first, second } = await startSite(t, ownCanary);
   first.offered.set('nginx', '2');
   await fleet.inState('web-1', 'done');
@@ -62,7 +62,7 @@ test("a host waits for the canary only if it has a package that the canary has n
   assert.equal(await whyNot(site, 'web-2'), 'web-1 is still in its canary period');
 });
 
-test("blocked packages are held back in other groups, even where an installer cannot skip them", async (t) => {
+test('blocked packages are held back in other groups, even where an installer cannot skip them', async (t) => {
   const { site, fleet, first } = await startSite(t);
   const [db] = await site.addGroup('db', 1);
   Object.assign(db.machine, { holdBack: undefined });
@@ -104,7 +104,7 @@ test('a host that has installed a paused kernel is verified without a reboot', a
   assert.match(await whyNot(site, 'web-1'), /^version v2 is paused/);
 });
 
-test("an installation that takes too long is reported, and continues", async (t) => {
+test('an installation that takes too long is reported, and continues', async (t) => {
   const { site, fleet, first } = await startSite(t, { ...ownCanary, overdueAfterMs: 20_000 });
   first.offered.set('nginx', '2');
   await fleet.inState('web-1', 'overdue');
@@ -113,7 +113,7 @@ test("an installation that takes too long is reported, and continues", async (t)
   assert.equal((await fleet.status()).groups[0]?.isBreakerOpen, false);
 });
 
-test("an operator request reboots a host with pending updates, and installs nothing", async (t) => {
+test('an operator request reboots a host with pending updates, and installs nothing', async (t) => {
   const { site, fleet, first } = await startSite(t, { blackouts: ['daily 00:00-24:00'] });
   first.offered.set('nginx', '2');
   await fleet.inState('web-1', 'waiting');

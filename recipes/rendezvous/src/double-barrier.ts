@@ -2,7 +2,7 @@ import { ClosedError, compare, LeaseLostError, op, pause, type Session } from '@
 import { invalid, LinkedController } from '@lockstep/client/internal';
 import { ReplacedError } from './errors.ts';
 import { checkedCount, checkedId, checkedName } from './name.ts';
-import { type Entrant, BarrierKeys, type Round } from './round.ts';
+import { BarrierKeys, type Entrant, type Round } from './round.ts';
 import { type Snapshot, snapshotOf, snapshotReads, snapshots } from './snapshot.ts';
 import { Visit } from './visit.ts';
 import { unlessAborted, type WaitOptions, withTimeout } from './wait.ts';

@@ -1,6 +1,6 @@
 import { type CallOptions, type Client, compare, LeaseLostError, op } from '@lockstep/client';
 import { ParticipantLostError, ReplacedError } from './errors.ts';
-import type { Entrant, BarrierKeys, Round } from './round.ts';
+import type { BarrierKeys, Entrant, Round } from './round.ts';
 import { type Snapshot, snapshotOf, snapshotReads, snapshots } from './snapshot.ts';
 import { type WaitOptions, withTimeout } from './wait.ts';
 

@@ -197,7 +197,7 @@ test('leave() can be called again after a lost response, and reports if the resu
   }
 });
 
-test('enter() leaves no entry when it is cancelled or times out', async (t) => {
+test('enter() leaves no entry when it is canceled or times out', async (t) => {
   const cluster = await startCluster(t, 1, 9);
   const [a, b] = await participants(cluster, ['a', 'b']);
   const reason = new Error('changed my mind');

@@ -217,7 +217,7 @@ test('join(), update() and leave() succeed when responses are lost', async (t) =
   assert.equal(session.lost.aborted, false);
 });
 
-test('join() leaves no entry when it is cancelled or times out', async (t) => {
+test('join() leaves no entry when it is canceled or times out', async (t) => {
   const cluster = await startCluster(t, 1, 4);
   const own = cuttableClient(cluster);
   await own.client.put('warm', '1');

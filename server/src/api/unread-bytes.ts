@@ -81,7 +81,8 @@ export class UnreadBytes extends ByteBudget {
 
   readonly #endIteration = (): void => {
     // Small requests need several iterations, so pause for as long as the sending took.
-    const pauseMs = this.#iterationBytes < iterationBytesMax ? 0 : performance.now() - this.#begunAt;
+    const pauseMs =
+      this.#iterationBytes < iterationBytesMax ? 0 : performance.now() - this.#begunAt;
     if (pauseMs > 0 && this.#waiting.size > 0) setTimeout(this.#startIteration, pauseMs);
     else this.#startIteration();
   };

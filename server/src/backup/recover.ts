@@ -14,7 +14,7 @@ import {
   recordsOf,
   singleMemberIds,
 } from './new-cluster.ts';
-import { restoreOwnership, isBeingReplaced, oldDirectoryOf, putBack } from './old-files.ts';
+import { isBeingReplaced, oldDirectoryOf, putBack, restoreOwnership } from './old-files.ts';
 import { replaceMember, revisionBumpDefault, segmentBytesDefault } from './restore.ts';
 
 export interface RecoverOptions {

@@ -25,7 +25,13 @@ import {
   restoredIds,
   singleMemberIds,
 } from './new-cluster.ts';
-import { restoreOwnership, isBeingReplaced, putBack, setAside, syncDirectory } from './old-files.ts';
+import {
+  isBeingReplaced,
+  putBack,
+  restoreOwnership,
+  setAside,
+  syncDirectory,
+} from './old-files.ts';
 
 /** Large enough that no revision of the old cluster is reused, as etcd recommends. */
 export const revisionBumpDefault = 1_000_000_000;

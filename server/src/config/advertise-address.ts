@@ -9,7 +9,9 @@ const listenKeys = { advertise: 'listen', peerAdvertise: 'peerListen' } as const
 /** Returns an error message if other hosts could not connect to the advertised address. */
 export function wildcardProblem(
   key: keyof typeof listenKeys,
-  given: { readonly [Key in keyof typeof listenKeys | 'listen' | 'peerListen']?: string | undefined },
+  given: {
+    readonly [Key in keyof typeof listenKeys | 'listen' | 'peerListen']?: string | undefined;
+  },
   nameOf: SettingWording,
 ): string | undefined {
   const source = listenKeys[key];

@@ -118,7 +118,7 @@ test('quotation marks around a value are named', () => {
   assert.match(problemsOf({ name: '"a"' }).join(), /\(got "a", including the quotation marks\)$/);
 });
 
-test("all invalid names, numbers and levels are reported together", () => {
+test('all invalid names, numbers and levels are reported together', () => {
   const problems = problemsOf({
     name: 'a b',
     heartbeatMs: 'soon',
@@ -302,7 +302,7 @@ test('contradictory or empty join settings are refused and explained', () => {
   for (const [raw, expected] of cases) assert.throws(() => resolveConfig(raw), expected);
 });
 
-test('the label of the console is a name with at most one of five colours', () => {
+test('the label of the console is a name with at most one of five colors', () => {
   assert.equal(resolveConfig({ consoleLabel: 'eu west:red' }).consoleLabel, 'eu west:red');
   assert.throws(
     () => resolveConfig({ consoleLabel: 'eu:pink' }),

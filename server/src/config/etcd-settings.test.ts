@@ -10,7 +10,7 @@ import {
   rawFromEtcd,
 } from './etcd-settings.ts';
 
-test("all problems with etcd flags are reported together", () => {
+test('all problems with etcd flags are reported together', () => {
   const wrong = { 'corrupt-check-time': 'x', proxy: 'on', 'snapshot-count': '5' };
   assert.throws(
     () => rawFromEtcd(wrong),

@@ -86,7 +86,10 @@ const fixedFlags: Readonly<Record<(typeof etcdFlagsWithFixedValue)[number], Flag
     'membership changes that would break quorum are always rejected',
   ),
   'pre-vote': fixedTo(true, 'members always use pre-vote'),
-  'initial-election-tick-advance': fixedTo(true, 'a single member always elects itself immediately'),
+  'initial-election-tick-advance': fixedTo(
+    true,
+    'a single member always elects itself immediately',
+  ),
   'unsafe-no-fsync': fixedTo(false, 'every write is synced to disk before it is acknowledged'),
   'enable-v2': fixedTo(false, 'only the v3 API is supported'),
   'enable-grpc-gateway': fixedTo(true, 'the JSON API is always enabled'),

@@ -79,7 +79,7 @@ test('the files for the upstream cluster select TLS, also without a scheme', () 
   assert.deepEqual(half, ['--upstream-key-file also requires --upstream-cert-file']);
 });
 
-test("member-only settings are rejected as flags, and ignored in environment variables and files", () => {
+test('member-only settings are rejected as flags, and ignored in environment variables and files', () => {
   const raw = { upstream, initialCluster: 'a=127.0.0.1:1', dataDir: '/data', quotaBytes: 'x' };
   const [problem = '', ...more] = problemsOf(raw);
   assert.match(problem, /^--data-dir, --initial-cluster, --quota-bytes cannot be combined with/);

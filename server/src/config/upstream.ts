@@ -72,7 +72,9 @@ export function resolveGatewayConfig(
   raw: RawConfig,
   { nameOf = asFlag, sourceOf = () => 'flag' }: GatewaySources = {},
 ): GatewayConfig {
-  const memberOnlyKeys = settingKeys.filter((key) => raw[key] !== undefined && !gatewayKeys.has(key));
+  const memberOnlyKeys = settingKeys.filter(
+    (key) => raw[key] !== undefined && !gatewayKeys.has(key),
+  );
   const givenIn = (...sources: (SettingSource | undefined)[]): string[] =>
     memberOnlyKeys.filter((key) => sources.includes(sourceOf(key))).map(nameOf);
   const refused = givenIn('flag');

@@ -66,7 +66,7 @@ peer-transport-security:
   });
 });
 
-test("Windows files are supported: byte order marks, UTF-16 and any line endings", async () => {
+test('Windows files are supported: byte order marks, UTF-16 and any line endings', async () => {
   const text = '\ufeffname: a\r\ndata-dir: /x\r';
   const [little, big] = [Buffer.from(text, 'utf16le'), Buffer.from(text, 'utf16le').swap16()];
   for (const bytes of [Buffer.from(text), little, big]) {
@@ -81,8 +81,8 @@ test('an unknown name is refused with the most similar setting', async () => {
     message: 'member.yaml is invalid: there is no setting "data-dri"; did you mean "data-dir"?',
   });
   await assert.rejects(
-    rawFromYaml('colour: red\n', where),
-    /"colour"; run "lockstep help serve" to list/,
+    rawFromYaml('color: red\n', where),
+    /"color"; run "lockstep help serve" to list/,
   );
   await assert.rejects(rawFromYaml('peer-transport-security: x\n', where), /there is no setting/);
 });

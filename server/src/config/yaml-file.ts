@@ -33,7 +33,10 @@ export async function rawFromYaml(source: string, where: string): Promise<RawCon
 
 /** Like {@link rawFromYaml}, but does not translate the settings of etcd. Also accepts the bytes of a file. */
 export async function readYaml(source: string | Uint8Array, where: string): Promise<FileSettings> {
-  const document = await parse(typeof source === 'string' ? source : decodeText(source, where), where);
+  const document = await parse(
+    typeof source === 'string' ? source : decodeText(source, where),
+    where,
+  );
   if (document === null || document === undefined) return { raw: {}, etcd: {} };
   if (!isObject(document)) {
     throw new ConfigError(
@@ -48,7 +51,8 @@ export async function readYaml(source: string | Uint8Array, where: string): Prom
   for (const [name, value] of Object.entries(document).flatMap(flattenGroup)) {
     const key = own.get(name);
     const isText = typeof value === 'string';
-    if (key === undefined && !etcdReaders.has(name)) problems.push(unknownSetting(name, own.keys()));
+    if (key === undefined && !etcdReaders.has(name))
+      problems.push(unknownSetting(name, own.keys()));
     else if (value === null || value === '') {
       // An empty value, common in templated files, selects the default. The allowed-name settings
       // have no safe default.

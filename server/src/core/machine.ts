@@ -36,7 +36,7 @@ import { unknownOrigin, type WriteOrigin } from './mvcc/key-value.ts';
 import { Pace } from './mvcc/pace.ts';
 import { MvccStore, type RevisionRefusal } from './mvcc/store.ts';
 import type { StoreTxn } from './mvcc/store-txn.ts';
-import { singlePutRefusal, runPut, runTxn, txnKeysReadMax } from './mvcc/txn.ts';
+import { runPut, runTxn, singlePutRefusal, txnKeysReadMax } from './mvcc/txn.ts';
 import type { MembershipChange } from './raft/membership.ts';
 
 export interface Applied {

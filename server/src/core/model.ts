@@ -159,7 +159,7 @@ export interface AuthView {
 }
 
 /**
- * The user for whom a change is proposed while auth is enabled, and the auth revision at which it was authorised. If
+ * The user for whom a change is proposed while auth is enabled, and the auth revision at which it was authorized. If
  * the revision has changed when the change is applied, it is refused with `auth_revision_old`.
  */
 export interface AuthInfo {

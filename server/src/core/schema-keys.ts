@@ -27,9 +27,7 @@ export function schemaPrefixOf(key: string): string | undefined {
 
 export function canHaveSchema(prefix: string): boolean {
   return (
-    prefix.endsWith('/') &&
-    prefix.length <= prefixLengthMax &&
-    schemaPrefixOf(prefix) === undefined
+    prefix.endsWith('/') && prefix.length <= prefixLengthMax && schemaPrefixOf(prefix) === undefined
   );
 }
 

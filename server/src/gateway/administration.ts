@@ -57,7 +57,9 @@ export const administration: EtcdHandlers<EtcdUser, PlainInEtcd | ClusterMethod 
   },
   'cluster.memberUpdate': async (etcd, { memberId, peerAddress }) => {
     const peerURLs = [await peerUrl(etcd, peerAddress)];
-    return membershipReply(await etcd.call(Cluster.method.memberUpdate, { ID: memberId, peerURLs }));
+    return membershipReply(
+      await etcd.call(Cluster.method.memberUpdate, { ID: memberId, peerURLs }),
+    );
   },
   'cluster.memberReplace': async () => {
     const sentence =

@@ -1,7 +1,12 @@
 import { createHmac, randomBytes } from 'node:crypto';
 import { TableError } from '@lockstep/client/protocol';
 import { Auth } from '../etcd/gen/rpc_pb.ts';
-import type { Authenticator, Login, CallerCredentials, Ticket } from '../service/auth/authenticator.ts';
+import type {
+  Authenticator,
+  CallerCredentials,
+  Login,
+  Ticket,
+} from '../service/auth/authenticator.ts';
 import type { UpstreamUser } from '../service/caller.ts';
 import { anyone, type Caller } from '../service/caller.ts';
 import type { UpstreamCalls } from './calls.ts';

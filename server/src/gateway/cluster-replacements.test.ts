@@ -2,7 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { TableError } from '@lockstep/client/protocol';
 import type { UpstreamCalls } from './calls.ts';
-import { noReplacements, type ReplacementHistory, ClusterReplacements } from './cluster-replacements.ts';
+import {
+  ClusterReplacements,
+  noReplacements,
+  type ReplacementHistory,
+} from './cluster-replacements.ts';
 
 /** The keys of an etcd, which only users may read if `needsUser` is set. */
 class Keys {

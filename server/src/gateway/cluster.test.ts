@@ -169,7 +169,7 @@ test('the member that serves the watches decides whether a token is valid for th
   }, /the member stops/);
   await cluster.call(KV.method.range, {}, ada);
   const range = { key: 'a' as ByteString, rangeEnd: '' as ByteString };
-  await assert.rejects(cluster.authorise(ada, [range]), { code: 'invalid_auth_token' });
+  await assert.rejects(cluster.authorize(ada, [range]), { code: 'invalid_auth_token' });
 });
 
 test('a cluster is replaced when all its endpoints belong to one other cluster', async (t) => {

@@ -248,7 +248,7 @@ export class UpstreamCluster implements Upstream {
    * at each member on its own.
    * @throws TableError (rejects) `permission_denied`, `invalid_auth_token`, `user_name_empty`.
    */
-  async authorise(user: UpstreamUser | undefined, ranges: readonly KeyRange[]): Promise<void> {
+  async authorize(user: UpstreamUser | undefined, ranges: readonly KeyRange[]): Promise<void> {
     await Promise.all(
       ranges.map(async (range) => {
         const request = { ...rangeMessage(range), revision: futureRevision, serializable: true };
@@ -293,7 +293,7 @@ export class UpstreamCluster implements Upstream {
 
   async refreshAuth(): Promise<void> {
     try {
-      await this.authorise(undefined, [firstKey]);
+      await this.authorize(undefined, [firstKey]);
       this.#isAuthEnabled = false;
     } catch (error) {
       if (!(error instanceof TableError && error.code === 'user_name_empty')) throw error;

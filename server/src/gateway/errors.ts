@@ -57,7 +57,7 @@ export function tableErrorOf(error: unknown): TableError {
   return new TableError(byStatus.get(status) ?? 'internal', isLost ? sentence : message);
 }
 
-/** Returns the code for an error text of etcd, such as the reason of a cancelled watch. */
+/** Returns the code for an error text of etcd, such as the reason of a canceled watch. */
 export function codeOfText(message: string): ErrorCode | undefined {
   // Some versions wrap the message in gRPC's error text.
   const text = message.replace(/^rpc error: code = \w+ desc = /, '');

@@ -36,7 +36,8 @@ export class FutureTokenGuard {
     if (known !== undefined) return known;
     const check = this.#isStalled(token).then((isStalled) => {
       if (isStalled) throw new TableError('invalid_auth_token');
-      if (this.#checks.get(token) === check) this.#reachedIndex = Math.max(this.#reachedIndex, index);
+      if (this.#checks.get(token) === check)
+        this.#reachedIndex = Math.max(this.#reachedIndex, index);
     });
     check.catch(() => {});
     this.#checks.set(token, check);

@@ -1,5 +1,5 @@
 import { rangeMessage } from '../core/messages/requests.ts';
-import { type Place, type QueuePosition, PositionFinder } from '../core/queue-position.ts';
+import { type Place, PositionFinder, type QueuePosition } from '../core/queue-position.ts';
 import { scanAll } from '../service/scan-all.ts';
 import type { CallerStore } from '../service/service.ts';
 import type { Stamped, TxnOperation } from '../store.ts';
@@ -8,7 +8,10 @@ import type { Stamped, TxnOperation } from '../store.ts';
  * Reads the entry and the two keys just ahead of it in each queue. Scans a whole queue only if
  * those keys are not queue entries.
  */
-export async function readQueuePosition(store: CallerStore, place: Place): Promise<Stamped<QueuePosition>> {
+export async function readQueuePosition(
+  store: CallerStore,
+  place: Place,
+): Promise<Stamped<QueuePosition>> {
   // 0 would mean unbounded.
   const maxCreateRevision = Math.max(1, place.createRevision - 1);
   const newest = {

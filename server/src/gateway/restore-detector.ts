@@ -156,7 +156,8 @@ export class RestoreDetector {
       for (const seen of this.#unverified) {
         const finding = await this.#find(seen, [user]);
         if (finding === 'missing') return this.#markReplaced();
-        if (finding !== 'denied') this.#unverified = this.#unverified.filter((other) => other !== seen);
+        if (finding !== 'denied')
+          this.#unverified = this.#unverified.filter((other) => other !== seen);
       }
     } catch (error) {
       this.#attempts.delete(user);
@@ -180,7 +181,8 @@ export class RestoreDetector {
     const disconnects = this.#disconnects;
     const revision = await this.#leaderRevision.read();
     await cluster.currentRevision();
-    if (revision < known || (disconnects === this.#disconnects && this.#isBehind())) this.#markReplaced();
+    if (revision < known || (disconnects === this.#disconnects && this.#isBehind()))
+      this.#markReplaced();
   }
 
   /**
@@ -211,7 +213,10 @@ export class RestoreDetector {
   }
 
   /** @throws TableError (rejects) `invalid_auth_token` if no user has a valid token. */
-  async #find(seen: SeenChange, users: readonly (UpstreamUser | undefined)[]): Promise<ChangeStatus> {
+  async #find(
+    seen: SeenChange,
+    users: readonly (UpstreamUser | undefined)[],
+  ): Promise<ChangeStatus> {
     let hasValidToken = false;
     let expired: TableError | undefined;
     for (const user of new Set(users)) {

@@ -5,15 +5,15 @@ import {
   type UnaryMethodName,
 } from '@lockstep/client/protocol';
 import type { Place, QueuePosition } from '../core/queue-position.ts';
-import { type AccessRule, rules, attemptsMax } from '../service/access-rules.ts';
+import { type AccessRule, attemptsMax, rules } from '../service/access-rules.ts';
 import type { Authenticator } from '../service/auth/authenticator.ts';
 import { type Caller, type UpstreamUser, withoutExpiry } from '../service/caller.ts';
-import type { RequestLimits } from '../service/request-validation.ts';
 import type { CountedMethod } from '../service/request-counts.ts';
+import type { RequestLimits } from '../service/request-validation.ts';
 import {
-  type ResponseBudget,
   type CallerStore,
   type Forward,
+  type ResponseBudget,
   Service,
   type ServiceOptions,
   type StoreReports,
@@ -60,7 +60,7 @@ export interface GatewayServiceOptions extends ServiceOptions {
   readonly authentication: Authenticator;
 }
 
-/** Sends each request and each watch as the user of its caller, whom the cluster authorises. */
+/** Sends each request and each watch as the user of its caller, whom the cluster authorizes. */
 export class GatewayService extends Service {
   readonly authentication: Authenticator;
   override readonly ownsReplies = true;

@@ -36,7 +36,7 @@ export interface TicketClaims extends UpstreamUser {
 }
 
 export class GatewayTokens {
-  /** Only this process recognises the names that it added to tokens, and can read its tickets. */
+  /** Only this process recognizes the names that it added to tokens, and can read its tickets. */
   readonly #nameKey = randomBytes(32);
   readonly #ticketKey = randomBytes(32);
 

@@ -17,7 +17,7 @@ test('take() returns all parts in one buffer, which later calls of add() do not 
   assert.equal(bytes.take().toString(), 'xx');
 });
 
-test('GrowingBytes uses at most twice the memory when bytes are added one by one', () => {
+test('GrowableBuffer uses at most twice the memory when bytes are added one by one', () => {
   const bytes = new GrowableBuffer();
   for (let n = 0; n < 100_000; n++) bytes.add(Buffer.from([n]));
   assert.ok(bytes.take().buffer.byteLength < 200_000);

@@ -241,7 +241,8 @@ function reopen(disk: Disk, options: BootstrapOptions, ready: OpenCallback): voi
     machine = restoreMachine(snapshot, buildOf(options));
   });
   const { newest } = files;
-  if (newest === undefined || machine === undefined) throw files.damaged[0] ?? noSnapshotError(disk);
+  if (newest === undefined || machine === undefined)
+    throw files.damaged[0] ?? noSnapshotError(disk);
   const state = machine;
   const snapshot = newest.meta;
   const settings = {

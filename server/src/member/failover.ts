@@ -3,7 +3,7 @@ import type { Cancel, Clock } from '../ports.ts';
 import type { Links } from './peers/links.ts';
 import type { Peer } from './peers/peer.ts';
 
-/** Longer than the round trip of a pre-vote within a data centre. */
+/** Longer than the round trip of a pre-vote within a data center. */
 const staggerMs = 10;
 
 export interface FailoverHost {

@@ -25,7 +25,7 @@ function propose(proposals: Proposals, command: Command, deadlineTick: number): 
   return outcomes;
 }
 
-test("a proposal that expires without a leader is removed immediately", () => {
+test('a proposal that expires without a leader is removed immediately', () => {
   const proposals = proposalsAt(thisBuild.versions.highest);
   const first = propose(proposals, { type: 'registerClient' }, 1);
   const second = propose(proposals, { type: 'registerClient' }, 2);

@@ -5,12 +5,12 @@
 import type { LeaseId } from '@lockstep/client/protocol';
 import type { Steps } from '../core/base/steps.ts';
 import { emptyBytes, type KeyValue, type TxnRequest, withoutValue } from '../core/model.ts';
+import { type HistorySource, readAsOf, readChanges } from '../core/mvcc/history-reads.ts';
 import { Pace } from '../core/mvcc/pace.ts';
-import { type HistorySource, readChanges, readAsOf } from '../core/mvcc/history-reads.ts';
 import type { MvccStore } from '../core/mvcc/store.ts';
 import type { StoreTxn } from '../core/mvcc/store-txn.ts';
 import { runTxn, type TxnOutcome } from '../core/mvcc/txn.ts';
-import { type Place, type QueuePosition, PositionFinder } from '../core/queue-position.ts';
+import { type Place, PositionFinder, type QueuePosition } from '../core/queue-position.ts';
 import type {
   ChangesReply,
   ChangesRequest,
@@ -80,7 +80,10 @@ export async function readTxn(
 }
 
 /** Finds an entry's queue position. Returns synchronously for a short queue. */
-export function readQueuePosition(member: Reader, place: Place): QueuePosition | Promise<QueuePosition> {
+export function readQueuePosition(
+  member: Reader,
+  place: Place,
+): QueuePosition | Promise<QueuePosition> {
   const { store } = member.machine;
   const txn = store.read(paceOf(keysPerSlice));
   return runInSlices(member, positionSteps(txn, place), () => store.pins.pin(txn.revision));
@@ -110,7 +113,10 @@ export async function readHistory(
   return runInSlices(member, readChanges(member.machine, request, paceOf(versionsPerSlice)));
 }
 
-export async function readPast(member: HistoryReader, request: RecallRequest): Promise<RecallReply> {
+export async function readPast(
+  member: HistoryReader,
+  request: RecallRequest,
+): Promise<RecallReply> {
   return runInSlices(member, readAsOf(member.machine, request, paceOf(versionsPerSlice)));
 }
 

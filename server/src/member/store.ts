@@ -14,9 +14,9 @@ import { type Command, needsSpace } from '../core/commands/command.ts';
 import type { Refusal, Reply } from '../core/commands/reply.ts';
 import { isReadOnly } from '../core/model.ts';
 import { type RequestRefusal, txnKeysReadMax } from '../core/mvcc/txn.ts';
+import type { Place, QueuePosition } from '../core/queue-position.ts';
 import { isVoter } from '../core/raft/membership.ts';
 import { noMember } from '../core/raft/types.ts';
-import type { Place, QueuePosition } from '../core/queue-position.ts';
 import type { RequestTotals, StoreReadings } from '../metrics/readings.ts';
 import type {
   AuthView,
@@ -47,9 +47,9 @@ import {
   readHistory,
   readLeaseIds,
   readPast,
+  readQueuePosition,
   readRange,
   readScan,
-  readQueuePosition,
   readTxn,
 } from './sliced-reads.ts';
 import { Backups } from './snapshots/backups.ts';
@@ -457,7 +457,9 @@ export class MemberStore implements Store {
 const sequenceReused =
   'this sequence number was already used for a different type of request; use a new one';
 
-function withAddedMember(changed: Stamped<MemberChanged & { memberId: MemberId }>): Stamped<MemberAdded> {
+function withAddedMember(
+  changed: Stamped<MemberChanged & { memberId: MemberId }>,
+): Stamped<MemberAdded> {
   const { memberId, members, stamp } = changed;
   const member = members.find((one) => one.memberId === memberId);
   // The new member may already have been removed again.

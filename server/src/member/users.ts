@@ -41,12 +41,21 @@ export function storedUserMethods({ read, change }: UserRecords): StoreHandlers<
       change({ action: 'userDelete', name: truncateName(name) }, options),
     'auth.userChangePassword': async ({ name, password }, options) => {
       const passwordHash = passwordHashOf(password);
-      return change({ action: 'userChangePassword', name: truncateName(name), passwordHash }, options);
+      return change(
+        { action: 'userChangePassword', name: truncateName(name), passwordHash },
+        options,
+      );
     },
     'auth.userGrantRole': ({ name, role }, options) =>
-      change({ action: 'userGrantRole', name: truncateName(name), role: truncateName(role) }, options),
+      change(
+        { action: 'userGrantRole', name: truncateName(name), role: truncateName(role) },
+        options,
+      ),
     'auth.userRevokeRole': ({ name, role }, options) =>
-      change({ action: 'userRevokeRole', name: truncateName(name), role: truncateName(role) }, options),
+      change(
+        { action: 'userRevokeRole', name: truncateName(name), role: truncateName(role) },
+        options,
+      ),
     'auth.userGet': async ({ name }) => {
       const { auth, stamp } = await read();
       const user = auth.user(name);

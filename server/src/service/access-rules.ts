@@ -17,29 +17,29 @@ import {
   withHash,
   withSecret,
 } from './auth/users.ts';
-import { authorise, authoriseLeaseKeys, type Caller, requireAdministrator } from './caller.ts';
+import { authorize, authorizeLeaseKeys, type Caller, requireAdministrator } from './caller.ts';
+import {
+  authorizeDelete,
+  authorizeLease,
+  authorizeLeasedPut,
+  authorizeTxn,
+} from './request-permissions.ts';
 import {
   checkCompaction,
   checkGrant,
   checkPeerAddress,
   checkRange,
-  checkTxn,
   checkStandalonePut,
+  checkTxn,
   type RequestLimits,
 } from './request-validation.ts';
-import {
-  authoriseDelete,
-  authoriseLease,
-  authoriseLeasedPut,
-  authoriseTxn,
-} from './request-permissions.ts';
 
 /**
  * What happens if permissions change while a request runs:
- * - `read`: the request is authorised again before its reply.
- * - `change`: the change is proposed with the auth revision at which it was authorised. If the auth revision has
- *   increased when the change is applied, the change is refused, authorised again and repeated.
- * - `confirmed`: the change has no auth revision and cannot be undone. So the caller is authorised again when this member
+ * - `read`: the request is authorized again before its reply.
+ * - `change`: the change is proposed with the auth revision at which it was authorized. If the auth revision has
+ *   increased when the change is applied, the change is refused, authorized again and repeated.
+ * - `confirmed`: the change has no auth revision and cannot be undone. So the caller is authorized again when this member
  *   has applied all earlier acknowledged changes.
  * - `once`: nothing.
  */
@@ -53,12 +53,12 @@ type KnownPermissions = Pick<Store, 'mayUseLease'> & Partial<Pick<Store, 'auth'>
 
 export interface AccessRule<Name extends StoreMethod> {
   readonly kind: Kind | ((request: RequestOf<Name>) => Kind);
-  /** Validates the request before the caller is authorised. @throws TableError */
+  /** Validates the request before the caller is authorized. @throws TableError */
   readonly check?: (request: RequestOf<Name>, allowed: RequestLimits) => void;
   /** @throws TableError if the caller lacks a permission that the request needs. */
-  readonly authorise: (caller: Caller, request: RequestOf<Name>, store: KnownPermissions) => void;
+  readonly authorize: (caller: Caller, request: RequestOf<Name>, store: KnownPermissions) => void;
   /**
-   * Checks and completes the request of an authorised caller. A gateway leaves that to its cluster.
+   * Checks and completes the request of an authorized caller. A gateway leaves that to its cluster.
    * @throws TableError (or rejects) if the request is refused.
    */
   readonly prepare?: (
@@ -66,7 +66,7 @@ export interface AccessRule<Name extends StoreMethod> {
     secrets: UserSecrets,
   ) => RequestOf<Name> | Promise<RequestOf<Name>>;
   /** For permissions that depend on the reply. @throws TableError */
-  readonly authoriseReply?: (
+  readonly authorizeReply?: (
     caller: Caller,
     reply: ReplyOf<Name>,
     request: RequestOf<Name>,
@@ -75,80 +75,80 @@ export interface AccessRule<Name extends StoreMethod> {
 
 /** Who may run each store method, and what is validated first. */
 export const rules: { readonly [Name in StoreMethod]: AccessRule<Name> } = {
-  'kv.range': { kind: 'read', check: checkKey, authorise: authoriseRead },
-  'kv.scan': { kind: 'read', check: checkKey, authorise: authoriseRead },
-  'kv.history': { kind: 'read', check: checkKey, authorise: authoriseRead },
-  'kv.recall': { kind: 'read', check: checkKey, authorise: authoriseRead },
-  'kv.put': { kind: 'change', check: checkStandalonePut, authorise: authoriseLeasedPut },
-  'kv.deleteRange': { kind: 'change', check: checkKey, authorise: authoriseDelete },
+  'kv.range': { kind: 'read', check: checkKey, authorize: authorizeRead },
+  'kv.scan': { kind: 'read', check: checkKey, authorize: authorizeRead },
+  'kv.history': { kind: 'read', check: checkKey, authorize: authorizeRead },
+  'kv.recall': { kind: 'read', check: checkKey, authorize: authorizeRead },
+  'kv.put': { kind: 'change', check: checkStandalonePut, authorize: authorizeLeasedPut },
+  'kv.deleteRange': { kind: 'change', check: checkKey, authorize: authorizeDelete },
   'kv.txn': {
     // A transaction without writes is not proposed.
     kind: (request) => (isReadOnly(request) ? 'read' : 'change'),
     check: checkTxn,
-    authorise: authoriseTxn,
+    authorize: authorizeTxn,
   },
-  'kv.compact': { kind: 'change', check: checkCompaction, authorise: requireAdministrator },
-  'lease.grant': { kind: 'change', check: checkGrant, authorise: anyCaller },
-  'lease.revoke': { kind: 'change', authorise: authoriseLease },
-  'lease.keepAlive': { kind: 'once', authorise: authoriseLease },
+  'kv.compact': { kind: 'change', check: checkCompaction, authorize: requireAdministrator },
+  'lease.grant': { kind: 'change', check: checkGrant, authorize: anyCaller },
+  'lease.revoke': { kind: 'change', authorize: authorizeLease },
+  'lease.keepAlive': { kind: 'once', authorize: authorizeLease },
   'lease.timeToLive': {
     kind: 'once',
-    authorise: anyCaller,
-    authoriseReply: (caller, { keys }, { id }) => authoriseLeaseKeys(caller, id, keys),
+    authorize: anyCaller,
+    authorizeReply: (caller, { keys }, { id }) => authorizeLeaseKeys(caller, id, keys),
   },
-  'lease.list': { kind: 'read', authorise: anyCaller },
-  'client.register': { kind: 'change', authorise: anyCaller },
-  'cluster.members': { kind: 'once', authorise: anyCaller },
+  'lease.list': { kind: 'read', authorize: anyCaller },
+  'client.register': { kind: 'change', authorize: anyCaller },
+  'cluster.members': { kind: 'once', authorize: anyCaller },
   'cluster.memberAdd': {
     kind: 'confirmed',
     check: checkPeerAddress,
-    authorise: requireAdministrator,
+    authorize: requireAdministrator,
   },
-  'cluster.memberRemove': { kind: 'confirmed', authorise: requireAdministrator },
+  'cluster.memberRemove': { kind: 'confirmed', authorize: requireAdministrator },
   'cluster.memberUpdate': {
     kind: 'confirmed',
     check: checkPeerAddress,
-    authorise: requireAdministrator,
+    authorize: requireAdministrator,
   },
-  'cluster.memberPromote': { kind: 'confirmed', authorise: requireAdministrator },
+  'cluster.memberPromote': { kind: 'confirmed', authorize: requireAdministrator },
   'cluster.memberReplace': {
     kind: 'confirmed',
     check: checkPeerAddress,
-    authorise: requireAdministrator,
+    authorize: requireAdministrator,
   },
-  'maintenance.moveLeader': { kind: 'confirmed', authorise: requireAdministrator },
-  'maintenance.alarms': { kind: 'read', authorise: anyCaller },
-  'maintenance.arm': { kind: 'change', authorise: requireAdministrator },
-  'maintenance.disarm': { kind: 'change', authorise: requireAdministrator },
-  'maintenance.hash': { kind: 'read', authorise: requireAdministrator },
-  'maintenance.hashKv': { kind: 'read', authorise: requireAdministrator },
-  'maintenance.defragment': { kind: 'once', authorise: requireAdministrator },
-  'maintenance.confirmSnapshot': { kind: 'read', authorise: requireAdministrator },
-  'maintenance.erase': { kind: 'change', check: checkKey, authorise: requireAdministrator },
-  'auth.status': { kind: 'once', authorise: anyCaller },
-  'auth.enable': { kind: 'change', authorise: requireAdministrator, prepare: withSecret },
-  'auth.disable': { kind: 'change', authorise: requireAdministrator },
-  'auth.userAdd': { kind: 'change', authorise: requireAdministrator, prepare: checkedUser },
-  'auth.userDelete': { kind: 'change', authorise: requireAdministrator },
-  'auth.userChangePassword': { kind: 'change', authorise: requireAdministrator, prepare: withHash },
-  'auth.userGrantRole': { kind: 'change', authorise: requireAdministrator },
-  'auth.userRevokeRole': { kind: 'change', authorise: requireAdministrator },
-  'auth.userGet': { kind: 'read', authorise: authoriseUserRead },
-  'auth.userList': { kind: 'read', authorise: requireAdministrator },
-  'auth.roleAdd': { kind: 'change', authorise: requireAdministrator, prepare: checkedRole },
-  'auth.roleDelete': { kind: 'change', authorise: requireAdministrator },
+  'maintenance.moveLeader': { kind: 'confirmed', authorize: requireAdministrator },
+  'maintenance.alarms': { kind: 'read', authorize: anyCaller },
+  'maintenance.arm': { kind: 'change', authorize: requireAdministrator },
+  'maintenance.disarm': { kind: 'change', authorize: requireAdministrator },
+  'maintenance.hash': { kind: 'read', authorize: requireAdministrator },
+  'maintenance.hashKv': { kind: 'read', authorize: requireAdministrator },
+  'maintenance.defragment': { kind: 'once', authorize: requireAdministrator },
+  'maintenance.confirmSnapshot': { kind: 'read', authorize: requireAdministrator },
+  'maintenance.erase': { kind: 'change', check: checkKey, authorize: requireAdministrator },
+  'auth.status': { kind: 'once', authorize: anyCaller },
+  'auth.enable': { kind: 'change', authorize: requireAdministrator, prepare: withSecret },
+  'auth.disable': { kind: 'change', authorize: requireAdministrator },
+  'auth.userAdd': { kind: 'change', authorize: requireAdministrator, prepare: checkedUser },
+  'auth.userDelete': { kind: 'change', authorize: requireAdministrator },
+  'auth.userChangePassword': { kind: 'change', authorize: requireAdministrator, prepare: withHash },
+  'auth.userGrantRole': { kind: 'change', authorize: requireAdministrator },
+  'auth.userRevokeRole': { kind: 'change', authorize: requireAdministrator },
+  'auth.userGet': { kind: 'read', authorize: authorizeUserRead },
+  'auth.userList': { kind: 'read', authorize: requireAdministrator },
+  'auth.roleAdd': { kind: 'change', authorize: requireAdministrator, prepare: checkedRole },
+  'auth.roleDelete': { kind: 'change', authorize: requireAdministrator },
   'auth.roleGrantPermission': {
     kind: 'change',
-    authorise: requireAdministrator,
+    authorize: requireAdministrator,
     prepare: checkedPermission,
   },
   'auth.roleRevokePermission': {
     kind: 'change',
-    authorise: requireAdministrator,
+    authorize: requireAdministrator,
     prepare: checkedRevocation,
   },
-  'auth.roleGet': { kind: 'read', authorise: authoriseRoleRead },
-  'auth.roleList': { kind: 'read', authorise: requireAdministrator },
+  'auth.roleGet': { kind: 'read', authorize: authorizeRoleRead },
+  'auth.roleList': { kind: 'read', authorize: requireAdministrator },
 };
 
 function checkKey(range: KeyRange): void {
@@ -158,17 +158,17 @@ function checkKey(range: KeyRange): void {
 /** For requests that need an authenticated caller but no permission. */
 function anyCaller(): void {}
 
-function authoriseRead(caller: Caller, range: KeyRange): void {
-  authorise(caller, 'read', range);
+function authorizeRead(caller: Caller, range: KeyRange): void {
+  authorize(caller, 'read', range);
 }
 
 /** Each user may read its own roles. */
-function authoriseUserRead(caller: Caller, { name }: UserRequest): void {
+function authorizeUserRead(caller: Caller, { name }: UserRequest): void {
   if (caller.authInfo?.user !== name) requireAdministrator(caller);
 }
 
 /** Each user may read the permissions of its own roles. */
-function authoriseRoleRead(caller: Caller, { role }: RoleRequest, store: KnownPermissions): void {
+function authorizeRoleRead(caller: Caller, { role }: RoleRequest, store: KnownPermissions): void {
   const { authInfo } = caller;
   const roles = authInfo === undefined ? [] : (store.auth?.().user(authInfo.user)?.roles ?? []);
   if (!roles.includes(role)) requireAdministrator(caller);

@@ -11,15 +11,15 @@ import type {
   Store,
   StoreMethod,
 } from '../store.ts';
-import { type AccessRule, rules, attemptsMax } from './access-rules.ts';
+import { type AccessRule, attemptsMax, rules } from './access-rules.ts';
 import type { UserSecrets } from './auth/authenticator.ts';
 import { type Caller, requireAdministrator } from './caller.ts';
 import type { AccessControl } from './caller-permissions.ts';
 import type { RequestLimits } from './request-validation.ts';
-import { type ValidatedWrites, needsCheck } from './schemas/validated-writes.ts';
+import { needsCheck, type ValidatedWrites } from './schemas/validated-writes.ts';
 import type { CallerStore } from './service.ts';
 
-export interface AuthorisedStoreSetup {
+export interface AuthorizedStoreSetup {
   readonly store: Store;
   readonly access: AccessControl;
   readonly secrets: UserSecrets;
@@ -28,12 +28,12 @@ export interface AuthorisedStoreSetup {
 }
 
 /** Checks the permissions of one caller before it calls the store of a member. */
-export class AuthorisedStore implements CallerStore {
-  readonly #setup: AuthorisedStoreSetup;
+export class AuthorizedStore implements CallerStore {
+  readonly #setup: AuthorizedStoreSetup;
   readonly #store: Store;
   readonly #caller: Caller;
 
-  constructor(setup: AuthorisedStoreSetup, caller: Caller) {
+  constructor(setup: AuthorizedStoreSetup, caller: Caller) {
     this.#setup = setup;
     this.#store = setup.store;
     this.#caller = caller;
@@ -56,15 +56,15 @@ export class AuthorisedStore implements CallerStore {
     rule.check?.(request, this.#setup.limits);
     const kind = typeof rule.kind === 'function' ? rule.kind(request) : rule.kind;
     if (rule.prepare !== undefined) {
-      rule.authorise(caller, request, this.#store);
+      rule.authorize(caller, request, this.#store);
       prepared = await rule.prepare(request, secrets);
     }
     for (let triesLeft = attemptsMax; ; triesLeft--) {
       const view = this.#store.auth();
-      rule.authorise(caller, prepared, this.#store);
+      rule.authorize(caller, prepared, this.#store);
       try {
         const reply = await this.#store.run(name, prepared, withAuthInfo(options, caller.authInfo));
-        rule.authoriseReply?.(access.withCurrentRights(caller), reply, prepared);
+        rule.authorizeReply?.(access.withCurrentRights(caller), reply, prepared);
         return reply;
       } catch (error) {
         if (needsCheck(error) && options.checkedRevision === undefined) {
@@ -75,7 +75,7 @@ export class AuthorisedStore implements CallerStore {
         caller = access.withCurrentRights(caller);
       } finally {
         // Even a read's error may reveal something about the data.
-        if (kind === 'read') this.#authoriseAgain(view, rule.authorise, prepared);
+        if (kind === 'read') this.#authorizeAgain(view, rule.authorize, prepared);
       }
     }
   }
@@ -96,7 +96,7 @@ export class AuthorisedStore implements CallerStore {
     requireAdministrator(this.#caller);
     const stream = await this.#store.snapshot(options, format);
     try {
-      this.#authoriseAgain(view, requireAdministrator, undefined);
+      this.#authorizeAgain(view, requireAdministrator, undefined);
       return stream;
     } catch (error) {
       stream.close();
@@ -104,22 +104,22 @@ export class AuthorisedStore implements CallerStore {
     }
   }
 
-  /** Authorises an administrator by the current permissions, and again when this member has applied all earlier changes. */
+  /** Authorizes an administrator by the current permissions, and again when this member has applied all earlier changes. */
   async #confirmAdministrator(): Promise<void> {
     const view = this.#store.auth();
     requireAdministrator(this.#caller);
     await this.#store.confirmLeadership();
-    this.#authoriseAgain(view, requireAdministrator, undefined);
+    this.#authorizeAgain(view, requireAdministrator, undefined);
   }
 
-  /** Authorises a request again if permissions have changed since `view`. */
-  #authoriseAgain<Request>(
+  /** Authorizes a request again if permissions have changed since `view`. */
+  #authorizeAgain<Request>(
     view: AuthView,
-    authorise: (caller: Caller, request: Request, store: Store) => void,
+    authorize: (caller: Caller, request: Request, store: Store) => void,
     request: Request,
   ): void {
     if (this.#store.auth() === view) return;
-    authorise(this.#setup.access.withCurrentRights(this.#caller), request, this.#store);
+    authorize(this.#setup.access.withCurrentRights(this.#caller), request, this.#store);
   }
 }
 

@@ -1,6 +1,6 @@
 import { type ByteString, type LeaseId, TableError } from '@lockstep/client/protocol';
-import { schemaPrefixOf, folderRange } from '../core/schema-keys.ts';
-import { type AuthInfo, type KeyRange, requiresExistingKey, type PutRequest } from '../store.ts';
+import { folderRange, schemaPrefixOf } from '../core/schema-keys.ts';
+import { type AuthInfo, type KeyRange, type PutRequest, requiresExistingKey } from '../store.ts';
 import { keysDenied, leaseDenied, rootDenied } from './permission-errors.ts';
 
 export type Action = 'read' | 'write' | 'administer';
@@ -69,14 +69,14 @@ export function afterLogin(earlier: Caller, caller: Caller): Caller {
 }
 
 /** @throws TableError `permission_denied`. */
-export function authorise(caller: Caller, action: Action, range: KeyRange | undefined): void {
+export function authorize(caller: Caller, action: Action, range: KeyRange | undefined): void {
   if (caller.permits === undefined || caller.permits({ action, range })) return;
   throw range === undefined ? rootDenied() : keysDenied(action, range);
 }
 
 /** @throws TableError `permission_denied`. */
 export function requireAdministrator(caller: Caller): void {
-  authorise(caller, 'administer', undefined);
+  authorize(caller, 'administer', undefined);
 }
 
 /**
@@ -84,10 +84,10 @@ export function requireAdministrator(caller: Caller): void {
  * schema needs it for the whole prefix, because validation errors reveal the keys' contents.
  * @throws TableError `permission_denied`.
  */
-export function authorisePut(caller: Caller, put: PutRequest): void {
+export function authorizePut(caller: Caller, put: PutRequest): void {
   const range = { key: put.key, rangeEnd: '' as PutRequest['key'] };
-  authorise(caller, 'write', range);
-  if (put.prevKv || requiresExistingKey(put)) authorise(caller, 'read', range);
+  authorize(caller, 'write', range);
+  if (put.prevKv || requiresExistingKey(put)) authorize(caller, 'read', range);
   const prefix = schemaPrefixOf(put.key);
   if (prefix?.endsWith('/') !== true) return;
   if (caller.permits?.({ action: 'read', range: folderRange(prefix) }) !== false) return;
@@ -98,7 +98,7 @@ export function authorisePut(caller: Caller, put: PutRequest): void {
 }
 
 /** @throws TableError `permission_denied` unless the caller may read each of the keys. */
-export function authoriseLeaseKeys(
+export function authorizeLeaseKeys(
   { permits }: Caller,
   id: LeaseId,
   keys: readonly ByteString[],

@@ -4,7 +4,7 @@
  * end; a put with ignoreValue then crashes its members.
  */
 import { type ByteString, TableError } from '@lockstep/client/protocol';
-import { type KeySpan, spanAt, spanOf, mergeSpans } from '../core/key-spans.ts';
+import { type KeySpan, mergeSpans, spanAt, spanOf } from '../core/key-spans.ts';
 import type { TxnOperation, TxnRequest } from '../store.ts';
 
 /** The keys that a branch writes. */

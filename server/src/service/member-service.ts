@@ -3,12 +3,12 @@ import type { Place, QueuePosition } from '../core/queue-position.ts';
 import type { Credentials } from '../ports.ts';
 import type { Stamped, Store, WatchSink } from '../store.ts';
 import { Authentication } from './auth/authentication.ts';
-import { AuthorisedStore, type AuthorisedStoreSetup } from './authorized-store.ts';
-import { anyone, authorise, type Caller, withoutExpiry } from './caller.ts';
+import { AuthorizedStore, type AuthorizedStoreSetup } from './authorized-store.ts';
+import { anyone, authorize, type Caller, withoutExpiry } from './caller.ts';
 import { AccessControl } from './caller-permissions.ts';
 import type { CountedMethod } from './request-counts.ts';
-import { ValidatedWrites } from './schemas/validated-writes.ts';
 import type { AsyncSchemaValidator } from './schemas/schema-job.ts';
+import { ValidatedWrites } from './schemas/validated-writes.ts';
 import { type CallerStore, Service, type ServiceOptions } from './service.ts';
 import { Watches, WatchPermissions, type WatchSource } from './watches.ts';
 
@@ -28,12 +28,12 @@ const anonymousMethods: ReadonlySet<CountedMethod> = new Set<CountedMethod>([
   'maintenance.status',
 ]);
 
-/** Identifies and authorises callers by the users in the store of a member. Only the service calls a {@link Store}. */
+/** Identifies and authorizes callers by the users in the store of a member. Only the service calls a {@link Store}. */
 export class MemberService extends Service {
   readonly authentication: Authentication;
   readonly #store: Store;
   readonly #access: AccessControl;
-  readonly #setup: AuthorisedStoreSetup;
+  readonly #setup: AuthorizedStoreSetup;
 
   constructor(options: MemberServiceOptions) {
     const { store, credentials } = options;
@@ -46,23 +46,33 @@ export class MemberService extends Service {
       limits: this.limits,
       access: this.#access,
       secrets: this.authentication,
-      validatedWrites: new ValidatedWrites(store, () => this.requests.now(), options.schemaValidator),
+      validatedWrites: new ValidatedWrites(
+        store,
+        () => this.requests.now(),
+        options.schemaValidator,
+      ),
     };
   }
 
   storeFor(method: CountedMethod, caller: Caller): CallerStore {
-    const authenticated = anonymousMethods.has(method) ? caller : this.#access.withCurrentRights(caller);
-    return new AuthorisedStore(this.#setup, authenticated);
+    const authenticated = anonymousMethods.has(method)
+      ? caller
+      : this.#access.withCurrentRights(caller);
+    return new AuthorizedStore(this.#setup, authenticated);
   }
 
   longLivedCaller(caller: Caller): Caller {
     return withoutExpiry(this.#access.withCurrentRights(caller));
   }
 
-  queuePosition(place: Place, caller: Caller, linearizable: boolean): Promise<Stamped<QueuePosition>> {
+  queuePosition(
+    place: Place,
+    caller: Caller,
+    linearizable: boolean,
+  ): Promise<Stamped<QueuePosition>> {
     const current = this.#access.withCurrentRights(caller);
-    authorise(current, 'read', { key: place.key, rangeEnd: emptyBytes });
-    for (const queue of place.queues) authorise(current, 'read', queue);
+    authorize(current, 'read', { key: place.key, rangeEnd: emptyBytes });
+    for (const queue of place.queues) authorize(current, 'read', queue);
     if (!linearizable) return this.#store.queuePosition(place);
     return this.#store.confirmLeadership().then(() => this.queuePosition(place, caller, false));
   }
@@ -84,7 +94,7 @@ export class MemberService extends Service {
    * @throws TableError (rejects) without a quorum, or if the password is too long.
    */
   async enableAuthIfNew(rootPassword: string): Promise<boolean> {
-    const store = new AuthorisedStore(this.#setup, anyone);
+    const store = new AuthorizedStore(this.#setup, anyone);
     const { enabled, stamp } = await store.run('auth.status', {});
     const isNew = stamp.revision === 1;
     if (!enabled && isNew) {

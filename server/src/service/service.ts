@@ -24,9 +24,9 @@ import type {
 } from '../store.ts';
 import type { Authenticator } from './auth/authenticator.ts';
 import type { Caller } from './caller.ts';
-import { frameBytesFor, type RequestLimits, defaultLimits } from './request-validation.ts';
 import { type CountedMethod, RequestCounts } from './request-counts.ts';
 import { RequestHistory } from './request-history.ts';
+import { defaultLimits, frameBytesFor, type RequestLimits } from './request-validation.ts';
 import type { Watches } from './watches.ts';
 
 export interface ServiceOptions {

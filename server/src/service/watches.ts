@@ -9,7 +9,7 @@ import type {
   WatchSink,
   WatchStream,
 } from '../store.ts';
-import { authorise, type Caller, withoutExpiry } from './caller.ts';
+import { authorize, type Caller, withoutExpiry } from './caller.ts';
 import type { AccessControl } from './caller-permissions.ts';
 import { checkRange } from './request-validation.ts';
 
@@ -69,7 +69,7 @@ export class Watches {
       },
     });
     this.#permissions = permissions;
-    this.#stopListening = permissions?.onChange(() => this.#endUnauthorised());
+    this.#stopListening = permissions?.onChange(() => this.#endUnauthorized());
   }
 
   get size(): number {
@@ -81,15 +81,15 @@ export class Watches {
   }
 
   /** @throws TableError `empty_key`, or an error if the caller may not read the ranges. */
-  authorise(caller: Caller, ranges: readonly KeyRange[]): void {
+  authorize(caller: Caller, ranges: readonly KeyRange[]): void {
     for (const range of ranges) checkRange(range);
-    this.#permissions?.authorise(caller, ranges);
+    this.#permissions?.authorize(caller, ranges);
   }
 
   /**
    * Starts a watch. Calls `started` with its first revision before any call of the sink.
    * @throws TableError `watch_id_taken`, `compacted`, `too_many_requests`, and the errors of {@link
-   * authorise}.
+   * authorize}.
    */
   create(
     watchId: number,
@@ -97,8 +97,8 @@ export class Watches {
     caller: Caller,
     started: (startRevision: number) => void,
   ): void {
-    this.authorise(caller, request.ranges);
-    this.#endUnauthorised();
+    this.authorize(caller, request.ranges);
+    this.#endUnauthorized();
     this.#checkId(watchId);
     this.#isStarting = true;
     try {
@@ -151,8 +151,8 @@ export class Watches {
    */
   prepare(request: WatchRequest, caller: Caller, minRevision = 0): Promise<void> | undefined {
     if (minRevision === 0 && this.#source.prepare === undefined) return undefined;
-    // Refuse an unauthorised caller before the wait. `create` checks the permissions again.
-    this.authorise(caller, request.ranges);
+    // Refuse an unauthorized caller before the wait. `create` checks the permissions again.
+    this.authorize(caller, request.ranges);
     const prepare = (): Promise<void> | undefined =>
       this.#isClosed ? undefined : this.#source.prepare?.(request, caller);
     if (minRevision === 0) return prepare();
@@ -207,7 +207,7 @@ export class Watches {
   }
 
   #deliver(watchIds: readonly number[], batch: WatchBatch): void {
-    this.#endUnauthorised();
+    this.#endUnauthorized();
     // A watch that ends within a revision resumes at its first event.
     const current = this.#advance(watchIds, batch.more ? batch.revision - 1 : batch.revision);
     if (current.length > 0) this.#sink.events(current, batch);
@@ -224,8 +224,9 @@ export class Watches {
     return known === watchIds.length ? watchIds : watchIds.filter((id) => this.#next.has(id));
   }
 
-  #endUnauthorised(): void {
-    for (const watchId of this.#permissions?.revoked() ?? none) this.#end(watchId, 'permission_denied');
+  #endUnauthorized(): void {
+    for (const watchId of this.#permissions?.revoked() ?? none)
+      this.#end(watchId, 'permission_denied');
   }
 
   #end(watchId: number, reason: WatchEndReason): void {
@@ -246,12 +247,12 @@ export class Watches {
   }
 }
 
-/** The caller and ranges of each watch, which are authorised again when permissions change. */
+/** The caller and ranges of each watch, which are authorized again when permissions change. */
 export class WatchPermissions {
   readonly #store: Store;
   readonly #access: AccessControl;
   readonly #watches = new Map<number, { caller: Caller; ranges: readonly KeyRange[] }>();
-  /** The permissions at the last authorisation of the watches. */
+  /** The permissions at the last authorization of the watches. */
   #view: AuthView;
 
   constructor(store: Store, access: AccessControl) {
@@ -261,9 +262,9 @@ export class WatchPermissions {
   }
 
   /** @throws TableError if the caller may not read the ranges. */
-  authorise(caller: Caller, ranges: readonly KeyRange[]): void {
+  authorize(caller: Caller, ranges: readonly KeyRange[]): void {
     const authenticated = this.#access.withCurrentRights(caller);
-    for (const range of ranges) authorise(authenticated, 'read', range);
+    for (const range of ranges) authorize(authenticated, 'read', range);
   }
 
   /** Calls back when permissions have changed. The returned function removes the callback. */
@@ -299,7 +300,7 @@ export class WatchPermissions {
   /** An expired token does not close a watch that was started before. */
   #mayRead(caller: Caller, ranges: readonly KeyRange[]): boolean {
     try {
-      this.authorise(withoutExpiry(caller), ranges);
+      this.authorize(withoutExpiry(caller), ranges);
       return true;
     } catch {
       return false;

@@ -2,15 +2,15 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { promisify } from 'node:util';
-import { restoreOwnership, isBeingReplaced } from '../backup/old-files.ts';
+import { isBeingReplaced, restoreOwnership } from '../backup/old-files.ts';
 import type { MemberConfig } from '../config/config.ts';
 import { lockDirectory } from '../io/directory-lock.ts';
 import { directoryFailed, SystemDisk } from '../io/system-disk.ts';
 import { openDirectory } from '../member/bootstrap.ts';
 import { readDataDirectory } from '../storage/data-directory.ts';
 import { DataDirectoryError } from '../storage/errors.ts';
-import { close } from './open-data.ts';
 import { bootstrapOptions } from './member-options.ts';
+import { close } from './open-data.ts';
 
 /** Damaged files and an interrupted restore count as data, whereas an interrupted bootstrap does not. */
 export function hasMemberData(dataDir: string): boolean {

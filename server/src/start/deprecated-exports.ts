@@ -2,11 +2,7 @@
  * Internal names that version 1.2 exported from `lockstep/server`. They are marked deprecated so
  * that editors don't suggest them.
  */
-export {
-  /** @deprecated Not meant for applications. */ type CheckedMember,
-  /** @deprecated Not meant for applications. */ checkGateway,
-  /** @deprecated Not meant for applications. */ checkMember,
-} from './preflight.ts';
+
 export {
   /** @deprecated Not meant for applications. */ type RunningGateway,
   /** @deprecated Not meant for applications. */ runGateway,
@@ -14,3 +10,8 @@ export {
 export {
   /** @deprecated Not meant for applications. */ heapBytesMax,
 } from './memory.ts';
+export {
+  /** @deprecated Not meant for applications. */ type CheckedMember,
+  /** @deprecated Not meant for applications. */ checkGateway,
+  /** @deprecated Not meant for applications. */ checkMember,
+} from './preflight.ts';

@@ -4,8 +4,8 @@ import type { MemberConfig } from '../config/config.ts';
 import type { Member } from '../member/member.ts';
 import { mustBeReplaced, RemovedMemberError } from '../storage/errors.ts';
 import { markSuperseded } from '../storage/superseded-marker.ts';
-import { close, type DataHost, type OpenedData, openData, joinAsNewMember } from './open-data.ts';
-import { probeWithoutData, findPendingMember } from './peer-probe.ts';
+import { close, type DataHost, joinAsNewMember, type OpenedData, openData } from './open-data.ts';
+import { findPendingMember, probeWithoutData } from './peer-probe.ts';
 
 /** Opens the data directory, or creates a new one if the cluster has replaced this member. */
 export async function openOwnData(config: MemberConfig, host: DataHost): Promise<OpenedData> {
@@ -33,7 +33,8 @@ export async function prepareReplacement(
   if (!mustBeReplaced(error)) return false;
   // Otherwise its service manager would restart it, and it would serve stale reads whenever its
   // former peers are down.
-  if (error instanceof RemovedMemberError) await promisify(markSuperseded)(host.disk, error.message);
+  if (error instanceof RemovedMemberError)
+    await promisify(markSuperseded)(host.disk, error.message);
   const successor = await findPendingMember(config, host, addresses);
   if (successor === undefined) return false;
   await close(await joinAsNewMember(config, host, successor));

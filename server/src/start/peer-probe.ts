@@ -8,12 +8,21 @@ import { type MemberConfig, splitAddress } from '../config/config.ts';
 import { isUntouched, latestMembers, type Recovered } from '../member/bootstrap.ts';
 import { type ClusterMember, lookUpCluster } from '../member/membership/cluster-lookup.ts';
 import { expectsMemberAt } from '../member/membership/foreign-peers.ts';
-import { Survey, type SurveyPorts, presenceDefaults } from '../member/membership/peer-survey.ts';
+import { presenceDefaults, Survey, type SurveyPorts } from '../member/membership/peer-survey.ts';
 import type { Presence, Stage } from '../member/peers/frame.ts';
 import type { Disk } from '../ports.ts';
-import { readSupersededReason, stayDownSentence, markSuperseded } from '../storage/superseded-marker.ts';
+import {
+  markSuperseded,
+  readSupersededReason,
+  stayDownSentence,
+} from '../storage/superseded-marker.ts';
 import { foundingIdOf } from './member-options.ts';
-import { isOwnClusterRunning, type StartingMember, type Verdict, decideStart } from './split-brain-guard.ts';
+import {
+  decideStart,
+  isOwnClusterRunning,
+  type StartingMember,
+  type Verdict,
+} from './split-brain-guard.ts';
 
 /** Twice the interval at which a member redials a missing peer. */
 const listenTicks = 20;

@@ -57,7 +57,8 @@ async function checkCertificates(config: TlsPorts): Promise<string[]> {
   tls.close();
   for (const port of ['client', 'peer'] as const) {
     const certProblem = tls[port]?.certProblems.find(({ kind }) => kind === 'time');
-    if (certProblem !== undefined) throw new Error(`${config[`${port}Tls`]?.certFile} ${certProblem.text}`);
+    if (certProblem !== undefined)
+      throw new Error(`${config[`${port}Tls`]?.certFile} ${certProblem.text}`);
     await refuseExpiredAuthorities(config[`${port}Tls`]?.caFile);
   }
   return [...warnings];
@@ -66,7 +67,9 @@ async function checkCertificates(config: TlsPorts): Promise<string[]> {
 /** @throws Error (rejects) if no CA in the file is valid now, because every certificate would be refused. */
 async function refuseExpiredAuthorities(caFile: string | undefined): Promise<void> {
   if (caFile === undefined) return;
-  const certProblems = certificatesIn(await readTextOf('CA certificate', caFile), caFile).map(validityProblem);
+  const certProblems = certificatesIn(await readTextOf('CA certificate', caFile), caFile).map(
+    validityProblem,
+  );
   if (certProblems.includes(undefined)) return;
   throw new Error(
     `${caFile} does not contain a valid CA certificate: the first one ${certProblems[0]?.text}`,

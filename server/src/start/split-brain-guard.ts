@@ -2,7 +2,7 @@
  * Decides whether a starting member may serve, based on what is running at the other peer
  * addresses.
  */
-import { expectsMemberAt, describeMember } from '../member/membership/foreign-peers.ts';
+import { describeMember, expectsMemberAt } from '../member/membership/foreign-peers.ts';
 import type { Presence } from '../member/peers/frame.ts';
 import { joinAdvice } from '../member/peers/links.ts';
 
@@ -46,7 +46,10 @@ function decideForEmpty(starter: StartingMember, others: readonly Presence[]): V
   return { kind: 'stayDown', sentence };
 }
 
-function decideForRestored({ self, isAlone }: StartingMember, others: readonly Presence[]): Verdict {
+function decideForRestored(
+  { self, isAlone }: StartingMember,
+  others: readonly Presence[],
+): Verdict {
   const conflicts = others.filter((other) =>
     isAlone ? other.stage !== 'empty' : hasServed(other) && other.clusterId !== self.clusterId,
   );

@@ -3,10 +3,10 @@ import type { ClusterId } from '@lockstep/client/protocol';
 import { UpstreamAuthentication } from '../gateway/authentication.ts';
 import { ReadCache } from '../gateway/cache/read-cache.ts';
 import { UpstreamCluster, type UpstreamClusterOptions } from '../gateway/cluster.ts';
-import { RestoreDetector } from '../gateway/restore-detector.ts';
+import { ClusterReplacements, type ReplacementHistory } from '../gateway/cluster-replacements.ts';
 import { type OpenMembersOptions, openMembers } from '../gateway/lockstep/detect-lockstep.ts';
 import { MemberConnections } from '../gateway/member-connections.ts';
-import { type ReplacementHistory, ClusterReplacements } from '../gateway/cluster-replacements.ts';
+import { RestoreDetector } from '../gateway/restore-detector.ts';
 import { GatewayService } from '../gateway/service.ts';
 import { StatusPoller, type StatusReports } from '../gateway/status-poller.ts';
 import { UpstreamStore } from '../gateway/store.ts';
@@ -112,8 +112,8 @@ export async function openUpstreamService(
     // Lockstep members store no receipts.
     visible: lockstep && ((range) => range),
     currentRevision: () => cluster.currentRevision(),
-    authorise: async (user, ranges) => {
-      await cluster.authorise(user, ranges);
+    authorize: async (user, ranges) => {
+      await cluster.authorize(user, ranges);
       if (lockstep === undefined) await replacements.settle(cluster, user);
     },
   });
@@ -126,7 +126,9 @@ export async function openUpstreamService(
     id: String(randomBytes(8).readBigUInt64LE() >> 1n || 1n),
     history: lockstep === undefined ? history : undefined,
     advertisedIds:
-      lockstep === undefined ? () => replacements.advertisedIds(cluster.clusterId ?? '0') : undefined,
+      lockstep === undefined
+        ? () => replacements.advertisedIds(cluster.clusterId ?? '0')
+        : undefined,
     clock,
     lockstep,
     cache: cacheBytes === 0 ? undefined : new ReadCache({ bytesMax: cacheBytes, watches, clock }),

@@ -89,18 +89,18 @@ test('[W-57] the caller needs permission to read the candidates and their record
   await put(apis, 'billing/a.election-x1', 'v', 10);
   for (const name of ['root', 'ada']) {
     const passwordHash = `hash of ${name}`;
-    store.changeRights({ action: 'userAdd', name, passwordHash, noPassword: false });
+    store.changePermissions({ action: 'userAdd', name, passwordHash, noPassword: false });
   }
-  store.changeRights({ action: 'userGrantRole', name: 'root', role: 'root' });
-  store.changeRights({ action: 'roleAdd', role: 'balancer' });
-  store.changeRights({ action: 'userGrantRole', name: 'ada', role: 'balancer' });
-  store.changeRights({ action: 'authEnable', secret: 's' });
+  store.changePermissions({ action: 'userGrantRole', name: 'root', role: 'root' });
+  store.changePermissions({ action: 'roleAdd', role: 'balancer' });
+  store.changePermissions({ action: 'userGrantRole', name: 'ada', role: 'balancer' });
+  store.changePermissions({ action: 'authEnable', secret: 's' });
   const authorization = `Basic ${Buffer.from('ada:ada').toString('base64')}`;
   const status = async (headers = {}): Promise<number> =>
     (await http(apis, '/v1/election/billing', { headers })).status;
   const allow = (key: string, rangeEnd: string): void => {
     const permission = { kind: 'read', key: key as never, rangeEnd: rangeEnd as never } as const;
-    store.changeRights({ action: 'roleGrantPermission', role: 'balancer', permission });
+    store.changePermissions({ action: 'roleGrantPermission', role: 'balancer', permission });
   };
   assert.equal(await status(), 401);
   allow('billing/', 'billing0');

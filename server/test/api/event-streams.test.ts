@@ -183,7 +183,7 @@ test('[W-52] a stream that starts with values is refused before the first one if
     { action: 'roleGrantPermission', role: 'as', permission },
     { action: 'userGrantRole', name: 'ada', role: 'as' },
   ] as const) {
-    store.changeRights(change);
+    store.changePermissions(change);
   }
   const ada = { ...asBrowser, authorization: `Basic ${btoa('ada:ada')}` };
   for (const [query, lastEventId] of [

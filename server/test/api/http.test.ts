@@ -24,7 +24,7 @@ test('[W-50] every unary method is a POST with its parameters as the body', asyn
   }
 });
 
-test("[W-50] streaming methods, unknown methods and other HTTP methods are refused", async (t) => {
+test('[W-50] streaming methods, unknown methods and other HTTP methods are refused', async (t) => {
   const apis = await openApis(t);
   const watch = await http(apis, '/v1/watch.create', { method: 'POST', body: '{"key":"a"}' });
   assert.equal(watch.status, 404);
@@ -67,7 +67,7 @@ test('[W-51] bytes that are not UTF-8 are returned unchanged', async (t) => {
   assert.deepEqual(Buffer.from(text, 'latin1'), bytes);
 });
 
-test('[W-51] the raw path is decoded once and not normalised', async (t) => {
+test('[W-51] the raw path is decoded once and not normalized', async (t) => {
   const apis = await openApis(t);
   const cases: [string, unknown][] = [
     ['a/../b', 'a/../b'],

@@ -148,7 +148,7 @@ test('[W-46] a wrong turn, and one over HTTP or in a transaction, is refused bef
   assert.equal((await wire.call('kv.range', { prefix: 'q/' })).count, 0);
 });
 
-test("[W-46] a turn needs permission to read the queue, even while the entry waits", async () => {
+test('[W-46] a turn needs permission to read the queue, even while the entry waits', async () => {
   const rig = new AuthRig()
     .user('ada', ['readwrite', 'q/', 'q0'])
     .user('bob', ['write', 'q/', 'q0'])

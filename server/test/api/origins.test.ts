@@ -4,7 +4,7 @@ import { connect, http, openApis } from '../../../test/support/apis.ts';
 
 const refused = { status: 403, code: 'forbidden_origin' };
 
-test("[W-53] a foreign Origin is refused for every HTTP method and for the WebSocket", async (t) => {
+test('[W-53] a foreign Origin is refused for every HTTP method and for the WebSocket', async (t) => {
   const apis = await openApis(t, { advertise: 'db1.example:2379' });
   const { address, port } = apis.apis;
   const ask = async (headers: Record<string, string>, method = 'GET') => {

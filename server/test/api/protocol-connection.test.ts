@@ -158,7 +158,7 @@ test('[W-8] large responses are encoded one by one when the send buffer has spac
   assert.equal(bench.connection.running, 0);
 });
 
-test("[W-8] responses that complete in the same event loop iteration are not all encoded together", async () => {
+test('[W-8] responses that complete in the same event loop iteration are not all encoded together', async () => {
   const bench = new Bench();
   bench.call(0, 'kv.put', { key: 'a', value: 'x'.repeat(limits.unsentBytesMax) });
   await settled();

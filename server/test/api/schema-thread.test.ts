@@ -32,7 +32,7 @@ describe('the schemas of a member', () => {
     await client.put('slow/a', 'aa', patient);
   });
 
-  test('a folder is written while the checks of its neighbour run into their limit', async () => {
+  test('a folder is written while the checks of its neighbor run into their limit', async () => {
     const { client } = member;
     await set('teams/a/', { additionalProperties: { pattern: '^(a+)+$' } });
     await set('teams/b/', { additionalProperties: { type: 'integer' } });

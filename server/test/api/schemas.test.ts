@@ -207,15 +207,15 @@ async function withUser(t: TestContext, schema: object, permissions: Record<stri
   });
   for (const name of ['root', 'ada']) {
     const passwordHash = `hash of ${name}`;
-    store.changeRights({ action: 'userAdd', name, passwordHash, noPassword: false });
-    store.changeRights({ action: 'roleAdd', role: name });
-    store.changeRights({ action: 'userGrantRole', name, role: name });
+    store.changePermissions({ action: 'userAdd', name, passwordHash, noPassword: false });
+    store.changePermissions({ action: 'roleAdd', role: name });
+    store.changePermissions({ action: 'userGrantRole', name, role: name });
   }
   for (const [folder, kind] of Object.entries(permissions)) {
     const permission = { kind, ...folderRange(folder) };
-    store.changeRights({ action: 'roleGrantPermission', role: 'ada', permission });
+    store.changePermissions({ action: 'roleGrantPermission', role: 'ada', permission });
   }
-  store.changeRights({ action: 'authEnable', secret: 's' });
+  store.changePermissions({ action: 'authEnable', secret: 's' });
   return clientOf({ auth: { name: 'ada', password: 'ada' } });
 }
 
@@ -226,7 +226,7 @@ test('a user who may write the keys is checked, and cannot change their schema',
   await assert.rejects(ada.delete(schemaKey), { code: 'permission_denied' });
 });
 
-test("setting a schema needs permission to read its whole prefix", async (t) => {
+test('setting a schema needs permission to read its whole prefix', async (t) => {
   const ada = await withUser(t, {}, { '.lockstep-schema/': 'write', 'app/team/': 'read' });
   const denied = {
     code: 'permission_denied',

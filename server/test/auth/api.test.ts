@@ -6,14 +6,14 @@ import { connect, type OpenApis, openApis, type WireClient } from '../../../test
 function enforce({ store }: OpenApis): void {
   for (const name of ['root', 'ada']) {
     const passwordHash = `hash of ${name}`;
-    store.changeRights({ action: 'userAdd', name, passwordHash, noPassword: false });
+    store.changePermissions({ action: 'userAdd', name, passwordHash, noPassword: false });
   }
-  store.changeRights({ action: 'userGrantRole', name: 'root', role: 'root' });
-  store.changeRights({ action: 'roleAdd', role: 'as' });
+  store.changePermissions({ action: 'userGrantRole', name: 'root', role: 'root' });
+  store.changePermissions({ action: 'roleAdd', role: 'as' });
   const permission = { kind: 'readwrite', key: 'a' as never, rangeEnd: '' as never } as const;
-  store.changeRights({ action: 'roleGrantPermission', role: 'as', permission });
-  store.changeRights({ action: 'userGrantRole', name: 'ada', role: 'as' });
-  store.changeRights({ action: 'authEnable', secret: 's' });
+  store.changePermissions({ action: 'roleGrantPermission', role: 'as', permission });
+  store.changePermissions({ action: 'userGrantRole', name: 'ada', role: 'as' });
+  store.changePermissions({ action: 'authEnable', secret: 's' });
 }
 
 const basic = (text: string) => `Basic ${Buffer.from(text).toString('base64')}`;
@@ -152,7 +152,7 @@ test('[W-102] a watch is canceled with permission_denied when its permission is 
   const client = await connect(t, open);
   await client.call('auth.login', { name: 'ada', password: 'ada' });
   const { watchId } = await client.call('watch.create', { key: 'a' });
-  open.store.changeRights({ action: 'userRevokeRole', name: 'ada', role: 'as' });
+  open.store.changePermissions({ action: 'userRevokeRole', name: 'ada', role: 'as' });
   const end = await client.frame(({ method }) => method === 'watch.end');
   assert.deepEqual(end.params, { watchId, reason: 'permission_denied', resumeRevision: 2 });
   assert.deepEqual((await client.call('auth.userGet', { name: 'ada' })).roles, []);

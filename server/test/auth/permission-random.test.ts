@@ -5,8 +5,8 @@ import fc from 'fast-check';
 import { anyone } from '../../src/service/caller.ts';
 import { AuthRig } from '../support/auth-rig.ts';
 
-/** Compares the authorisation of a whole request with a simple check of each single key. */
-describe('the authorisation of a random request gives the same result as a check of each single key', () => {
+/** Compares the authorization of a whole request with a simple check of each single key. */
+describe('the authorization of a random request gives the same result as a check of each single key', () => {
   const letters = ['a', 'b', 'c', 'd'];
   const key = fc.constantFrom(...letters);
   const end = fc.constantFrom(undefined, 'b', 'c', 'd', 'e', '\0');

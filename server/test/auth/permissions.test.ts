@@ -283,14 +283,14 @@ describe('[W-102] a watch', () => {
       rig.now += 10 * 300_000;
       rig.addUser('eve');
       assert.deepEqual(watching.seen, []);
-      rig.store.changeRights(change);
+      rig.store.changePermissions(change);
       assert.deepEqual(watching.seen, ['end permission_denied']);
     }
   });
 });
 
 describe('[W-103] a permission that is revoked during a call', () => {
-  test('does not permit a write any more, because the write is authorised again', async () => {
+  test('does not permit a write any more, because the write is authorized again', async () => {
     const rig = new AuthRig().user('ada', ['write', 'a']).enforce();
     const ada = rig.as('ada');
     rig.store.meanwhile = () => rig.revoke('ada', 'a');
@@ -318,7 +318,8 @@ describe('[W-103] a permission that is revoked during a call', () => {
       rig.store.hold();
       const outcome = rig.call(rig.as('ada'), method, params);
       rig.revoke('ada', 'a');
-      if (method === 'auth.userGet') rig.store.changeRights({ action: 'userDelete', name: 'ada' });
+      if (method === 'auth.userGet')
+        rig.store.changePermissions({ action: 'userDelete', name: 'ada' });
       rig.store.release();
       const code = method === 'auth.userGet' ? 'invalid_auth_token' : 'permission_denied';
       assert.equal(await outcome, code, method);
@@ -344,11 +345,11 @@ describe('[W-103] a permission that is revoked during a call', () => {
       },
     ]) {
       const rig = new AuthRig().user('ada').enforce();
-      rig.store.changeRights({ action: 'userGrantRole', name: 'ada', role: 'root' });
+      rig.store.changePermissions({ action: 'userGrantRole', name: 'ada', role: 'root' });
       const ada = rig.as('ada');
       rig.store.hold();
       const outcome = Promise.resolve(run(rig, ada));
-      rig.store.changeRights({ action: 'userRevokeRole', name: 'ada', role: 'root' });
+      rig.store.changePermissions({ action: 'userRevokeRole', name: 'ada', role: 'root' });
       rig.store.release();
       await assert.rejects(outcome, { code: 'permission_denied' }, String(run));
       assert.equal(rig.store.calls, calls, 'the only store call reads the index or the state');

@@ -9,14 +9,14 @@ async function openForAda(t: TestContext) {
   const { store } = apis;
   for (const name of ['root', 'ada']) {
     const passwordHash = `hash of ${name}`;
-    store.changeRights({ action: 'userAdd', name, passwordHash, noPassword: false });
+    store.changePermissions({ action: 'userAdd', name, passwordHash, noPassword: false });
   }
-  store.changeRights({ action: 'userGrantRole', name: 'root', role: 'root' });
-  store.changeRights({ action: 'roleAdd', role: 'as' });
+  store.changePermissions({ action: 'userGrantRole', name: 'root', role: 'root' });
+  store.changePermissions({ action: 'roleAdd', role: 'as' });
   const permission = { kind: 'read', key: 'a' as never, rangeEnd: '' as never } as const;
-  store.changeRights({ action: 'roleGrantPermission', role: 'as', permission });
-  store.changeRights({ action: 'userGrantRole', name: 'ada', role: 'as' });
-  store.changeRights({ action: 'authEnable', secret: 's' });
+  store.changePermissions({ action: 'roleGrantPermission', role: 'as', permission });
+  store.changePermissions({ action: 'userGrantRole', name: 'ada', role: 'as' });
+  store.changePermissions({ action: 'authEnable', secret: 's' });
   return { apis, ada: bearer(await login(apis, 'ada')), root: bearer(await login(apis, 'root')) };
 }
 
@@ -66,7 +66,7 @@ test('[W-58] a ticket requires a caller who may read the keys', async (t) => {
   assert.deepEqual(await refusal('key=a&key=b', ada), [403, 'permission_denied']);
   assert.deepEqual(await refusal('', ada), [400, 'invalid_params']);
   assert.equal((await http(apis, '/v1/watch-ticket?key=a')).status, 405);
-  apis.store.changeRights({ action: 'authDisable' });
+  apis.store.changePermissions({ action: 'authDisable' });
   assert.deepEqual(await refusal('key=a', ada), [409, 'auth_not_enabled']);
 });
 
@@ -75,14 +75,14 @@ test('[W-58] a stream with a ticket ends with the permission of its user, and a 
   const { url, ticket } = (await ticketFor(apis, 'key=a', ada)).json;
   const events = eventsOf(await open(apis, url));
   await events.next();
-  apis.store.changeRights({ action: 'userRevokeRole', name: 'ada', role: 'as' });
+  apis.store.changePermissions({ action: 'userRevokeRole', name: 'ada', role: 'as' });
   const end = (await events.next()).value;
   assert.deepEqual([end.event, JSON.parse(end.data).reason], ['end', 'permission_denied']);
   assert.equal(await codeOf(apis, url), 'permission_denied');
-  apis.store.changeRights({ action: 'userGrantRole', name: 'ada', role: 'as' });
+  apis.store.changePermissions({ action: 'userGrantRole', name: 'ada', role: 'as' });
   assert.equal((await open(apis, url)).statusCode, 200);
   const passwordHash = 'hash of new';
-  apis.store.changeRights({
+  apis.store.changePermissions({
     action: 'userChangePassword',
     name: 'ada',
     passwordHash,

@@ -195,7 +195,7 @@ test('[W-93] a member that lost its disk stops with the command to replace it, a
   assert.equal((await cluster.advanceUntil(clientOf(cluster, back).get('kept')))?.value, '1');
 });
 
-test("[W-93] a member with its old files shuts down for a replacement at its address, once the others can do without it", async (t) => {
+test('[W-93] a member with its old files shuts down for a replacement at its address, once the others can do without it', async (t) => {
   const cluster = await start(t);
   const [leader, old] = [leaderOf(cluster), followerOf(cluster)];
   const third = cluster.members.find((one) => one !== leader && one !== old);

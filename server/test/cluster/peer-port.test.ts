@@ -90,16 +90,20 @@ for (const [kind, isSecure] of [
   ['without TLS', false],
   ['with TLS for clients', true],
 ] as const) {
-  test(`a founder ${kind} and without a peer setting does not cause a split brain`, limit, async (t) => {
-    const { start, grow, dataDir } = await scene(t, isSecure);
-    await grow();
-    rmSync(dataDir, { recursive: true });
-    const started = start().then((member) => member.close());
-    await assert.rejects(started, /a has no data, and starting it would cause split brain/);
-  });
+  test(
+    `a founder ${kind} and without a peer setting does not cause a split brain`,
+    limit,
+    async (t) => {
+      const { start, grow, dataDir } = await scene(t, isSecure);
+      await grow();
+      rmSync(dataDir, { recursive: true });
+      const started = start().then((member) => member.close());
+      await assert.rejects(started, /a has no data, and starting it would cause split brain/);
+    },
+  );
 }
 
-test("a restored member without a peer setting does not cause a split brain", limit, async (t) => {
+test('a restored member without a peer setting does not cause a split brain', limit, async (t) => {
   const { start, grow, restore, dataDir } = await scene(t, false);
   await grow();
   await restore();

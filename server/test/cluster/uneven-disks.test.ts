@@ -80,7 +80,7 @@ for (const seed of seedsToRun([1, 2, 3, 4, 5, 6, 7, 8], 4)) {
   });
 }
 
-test("the only member that is out of disk space reports it, stops, and returns with all history", async (t) => {
+test('the only member that is out of disk space reports it, stops, and returns with all history', async (t) => {
   const { cluster, write, versions, problemsOf } = await scene(t, 3);
   const small = cluster.members.find(({ isLeader }) => !isLeader);
   assert.ok(small !== undefined, 'a follower');
@@ -96,7 +96,7 @@ test("the only member that is out of disk space reports it, stops, and returns w
   assert.equal(await versions(), writes);
 });
 
-test("a voter that has been down since before the others started counts as having no disk space", async (t) => {
+test('a voter that has been down since before the others started counts as having no disk space', async (t) => {
   const { cluster, write, versions } = await scene(t, 3);
   for (const name of ['b', 'c']) cluster.member(name).disk.capacityBytes = 2e6;
   for (const name of ['a', 'b', 'c']) cluster.kill(name);
@@ -107,7 +107,7 @@ test("a voter that has been down since before the others started counts as havin
   assert.ok((await versions()) < writes, 'history was discarded');
 });
 
-test("a new member with a small disk costs no history, and votes once it has enough disk space", async (t) => {
+test('a new member with a small disk costs no history, and votes once it has enough disk space', async (t) => {
   const { cluster, client, run, write, versions, problemsOf } = await scene(t, 1);
   const members = new Members(client);
   const learners = async () => (await run(members.list())).filter((one) => one.isLearner).length;

@@ -1,4 +1,4 @@
-/** Details of etcd's behaviour that a comparison with etcd found, tested here without etcd. */
+/** Details of etcd's behavior that a comparison with etcd found, tested here without etcd. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { errorTable } from '@lockstep/client/protocol';

@@ -52,7 +52,7 @@ function partsOf(from: fc.Arbitrary<string>): MessageParts {
 
 /**
  * Returns true if a member must act on a forged message because the message is indistinguishable from a valid
- * one: a message from a leader, a vote or an acknowledgement.
+ * one: a message from a leader, a vote or an acknowledgment.
  */
 function mustAct(message: Message, asMember: boolean): boolean {
   switch (message.type) {

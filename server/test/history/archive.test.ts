@@ -10,8 +10,8 @@ import { Machine } from '../../src/core/machine.ts';
 import { MachineRestorer } from '../../src/core/machine-restorer.ts';
 import { deleteRangeMessage, putMessage } from '../../src/core/messages/requests.ts';
 import type { KeyValue, WatchEvent } from '../../src/core/model.ts';
+import { readAsOf, readChanges } from '../../src/core/mvcc/history-reads.ts';
 import { Pace } from '../../src/core/mvcc/pace.ts';
-import { readChanges, readAsOf } from '../../src/core/mvcc/history-reads.ts';
 
 const none = '' as ByteString;
 const everyKey = { key: '\0' as ByteString, rangeEnd: '\0' as ByteString };
@@ -189,7 +189,7 @@ for (const seed of seedsToRun([1, 2, 3])) {
   });
 }
 
-test("keys with a lease, and keys that never change, take no space in the archive", () => {
+test('keys with a lease, and keys that never change, take no space in the archive', () => {
   const members = new Members();
   members.put('config/color', 'blue');
   for (let count = 0; count < 200; count++) {

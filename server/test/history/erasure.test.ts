@@ -76,7 +76,7 @@ test('[W-88] an erased value leaves history and all disks, also with crashes and
   }
 });
 
-test("a member without disk space for an erasure keeps running, and erases once there is space", async () => {
+test('a member without disk space for an erasure keeps running, and erases once there is space', async () => {
   await using cluster = await createTestCluster({ members: 1, settings: smallLogs });
   const client = cluster.client();
   for (const value of [secret, 'new']) await cluster.advanceUntil(client.put('pw', value));

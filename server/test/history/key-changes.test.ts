@@ -41,7 +41,7 @@ test('[W-51] a read of a prefix notices deletions', async (t) => {
   assert.deepEqual([json.kvs, headers['lockstep-revision']], [[], '3']);
 });
 
-test("[W-51] a long poll ends at its timeout, or immediately if the changes are unknown", async (t) => {
+test('[W-51] a long poll ends at its timeout, or immediately if the changes are unknown', async (t) => {
   const apis = await openApis(t);
   for (const value of ['1', '2', '3']) await put(apis, 'a', value);
   const { text, headers } = await http(apis, '/v1/kv/a?changedSince=4&waitSeconds=1');

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { openLog, formatForTerminal } from '../../src/start/log.ts';
+import { formatForTerminal, openLog } from '../../src/start/log.ts';
 
 type Line = Readonly<Record<string, unknown>>;
 
@@ -64,7 +64,8 @@ test('an unexpected error is logged with its stack', () => {
 
 test('a terminal shows the time and the sentence, with the level of a problem', () => {
   const shown: (string | undefined)[] = [];
-  const write = (line: string) => shown.push(formatForTerminal(line)?.replace(/^\d\d:\d\d:\d\d /, 'T '));
+  const write = (line: string) =>
+    shown.push(formatForTerminal(line)?.replace(/^\d\d:\d\d:\d\d /, 'T '));
   const log = openLog({ name: 'a', logLevel: 'info' }, { write });
   const raised = 'cluster_version_raised';
   log.member({ name: raised, sentence: 'is 5', fields: { before: 1 } });

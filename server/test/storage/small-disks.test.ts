@@ -39,7 +39,7 @@ for (const [title, members, isSmall, key, written] of [
   });
 }
 
-test("a member that crashes while freeing disk space loses no write", async (t) => {
+test('a member that crashes while freeing disk space loses no write', async (t) => {
   const { cluster, client, run, write } = await scene(t, 1);
   const [member] = cluster.members;
   member.disk.capacityBytes = capacityBytes / 2;

@@ -21,35 +21,35 @@ export class AuthRig {
 
   constructor() {
     this.addUser('root');
-    this.store.changeRights({ action: 'userGrantRole', name: 'root', role: 'root' });
+    this.store.changePermissions({ action: 'userGrantRole', name: 'root', role: 'root' });
   }
 
   addUser(name: string): void {
     const passwordHash = `hash of ${name}`;
-    this.store.changeRights({ action: 'userAdd', name, passwordHash, noPassword: false });
+    this.store.changePermissions({ action: 'userAdd', name, passwordHash, noPassword: false });
   }
 
   /** Adds a user and a role of the same name with these permissions. */
   user(name: string, ...permissions: readonly [PermissionKind, string, string?][]): this {
     this.addUser(name);
-    this.store.changeRights({ action: 'roleAdd', role: name });
-    this.store.changeRights({ action: 'userGrantRole', name, role: name });
+    this.store.changePermissions({ action: 'roleAdd', role: name });
+    this.store.changePermissions({ action: 'userGrantRole', name, role: name });
     for (const [kind, key, rangeEnd = ''] of permissions) this.grant(name, kind, key, rangeEnd);
     return this;
   }
 
   grant(role: string, kind: PermissionKind, key: string, rangeEnd = ''): void {
     const permission = { kind, key: key as never, rangeEnd: rangeEnd as never };
-    this.store.changeRights({ action: 'roleGrantPermission', role, permission });
+    this.store.changePermissions({ action: 'roleGrantPermission', role, permission });
   }
 
   revoke(role: string, key: string, rangeEnd = ''): void {
     const range = { key: key as never, rangeEnd: rangeEnd as never };
-    this.store.changeRights({ action: 'roleRevokePermission', role, range });
+    this.store.changePermissions({ action: 'roleRevokePermission', role, range });
   }
 
   enforce(): this {
-    this.store.changeRights({ action: 'authEnable', secret: 's' });
+    this.store.changePermissions({ action: 'authEnable', secret: 's' });
     return this;
   }
 

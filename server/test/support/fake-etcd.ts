@@ -129,7 +129,7 @@ export class FakeEtcd implements UpstreamCalls {
     return call as unknown as Stream;
   }
 
-  async authorise(user: UpstreamUser | undefined): Promise<void> {
+  async authorize(user: UpstreamUser | undefined): Promise<void> {
     this.#checkReachable();
     if (this.refused.has(user?.name ?? '')) throw new TableError('permission_denied');
   }
@@ -254,7 +254,7 @@ export class FakeWatchCall {
         });
       }
     }
-    throw this.#error ?? new GrpcError(grpcCodes.canceled, 'the call was cancelled');
+    throw this.#error ?? new GrpcError(grpcCodes.canceled, 'the call was canceled');
   }
 }
 

@@ -26,7 +26,7 @@ export class UpstreamWatchRig {
       clock: this.clock,
       history: this.history,
       currentRevision: () => this.etcd.currentRevision(),
-      authorise: (user) => this.etcd.authorise(user),
+      authorize: (user) => this.etcd.authorize(user),
       ...options,
     });
   }

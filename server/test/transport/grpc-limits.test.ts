@@ -93,7 +93,7 @@ test('unsent responses use limited memory, and are dropped when their calls are 
   while (unsent() > 0) await turn();
 });
 
-test("when the response budget is exhausted, a range is refused, but a completed put is answered", async (t) => {
+test('when the response budget is exhausted, a range is refused, but a completed put is answered', async (t) => {
   const methods = methodsOf(KV, {
     ...Object.fromEntries(KV.methods.map(({ localName }) => [localName, () => ({})])),
   } as unknown as Handlers<typeof KV>);

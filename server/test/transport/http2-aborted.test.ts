@@ -116,7 +116,7 @@ test('a stopping member sends no connection header over HTTP/2', async (t) => {
   );
 });
 
-test("a client may cancel thousands of calls concurrently", async (t) => {
+test('a client may cancel thousands of calls concurrently', async (t) => {
   const { apis, store } = await openApis(t);
   const client = new GrpcClient(apis.address);
   t.after(() => client.close());

@@ -95,7 +95,7 @@ const fatal: readonly (readonly [string, number, ...Buffer[]])[] = [
   ['6.5 settings on a stream', protocol, frame(frameTypes.settings, 0, 1)],
   ['6.5 a truncated setting', frameSize, frame(frameTypes.settings, 0, 0, Buffer.alloc(5))],
   [
-    '6.5 an acknowledgement with settings',
+    '6.5 an acknowledgment with settings',
     frameSize,
     frame(frameTypes.settings, 1, 0, Buffer.alloc(6)),
   ],
@@ -189,7 +189,7 @@ test('frames that a server must ignore cause no error', async (t) => {
     setting(1, 0),
     frame(priority, 0, 7, Buffer.alloc(5)),
     frame(77, 0, 5, Buffer.alloc(3)),
-    // An acknowledgement without a ping.
+    // An acknowledgment without a ping.
     frame(frameTypes.ping, 1, 0, Buffer.alloc(8)),
     headers(1, get),
     reset(1, 8),
@@ -202,7 +202,7 @@ test('frames that a server must ignore cause no error', async (t) => {
   );
   assert.deepEqual(
     frames.map(({ type }) => type),
-    // SETTINGS, WINDOW_UPDATE, two acknowledgements of SETTINGS, the response on stream 3, and the ping.
+    // SETTINGS, WINDOW_UPDATE, two acknowledgments of SETTINGS, the response on stream 3, and the ping.
     [4, 8, 4, 4, 1, 6],
   );
   // The client has changed the size of the header table, so the response begins with a table size update.

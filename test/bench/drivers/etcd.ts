@@ -90,7 +90,7 @@ export function connectEtcdWatcher(
         const end = start + all.readUInt32BE(at + 1);
         if (all.length < end) break;
         const response = summarizeWatchResponse(all, start, end);
-        if (response.canceled) events.failed('etcd cancelled a watch');
+        if (response.canceled) events.failed('etcd canceled a watch');
         else if (response.created && ++created === watches) events.ready();
         arrived += response.events;
         at = end;

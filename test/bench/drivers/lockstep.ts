@@ -11,7 +11,7 @@ interface PreparedFrame {
   readonly idMask: number;
 }
 
-/** Serialises requests before the measurement. */
+/** Serializes requests before the measurement. */
 export function prepareFrames(method: string, params: readonly object[]): PreparedFrame[] {
   return params.map((each) => {
     const payload = Buffer.from(JSON.stringify({ jsonrpc: '2.0', id: 0, method, params: each }));

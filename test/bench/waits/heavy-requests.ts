@@ -4,10 +4,10 @@ import type { WebSocket } from 'ws';
 import { at } from '../clusters.ts';
 import { keyName } from '../one-member.ts';
 import { median } from '../statistics.ts';
-import { type StressRow, tally } from './stress-row.ts';
 import { call, post } from './call.ts';
 import { largeRange, newConnectionMs, openWebSocket, putLargeValues } from './connections.ts';
 import { OtherClient } from './other-client.ts';
+import { type StressRow, tally } from './stress-row.ts';
 
 const readers = 100;
 const bodies = 10;

@@ -4,11 +4,11 @@ import { at, startCluster } from '../clusters.ts';
 import { lockstep } from '../lockstep.ts';
 import type { Cluster } from '../model.ts';
 import { fill } from '../one-member.ts';
-import type { StressRow } from './stress-row.ts';
 import { call } from './call.ts';
 import type { Measure, Outcome } from './measure.ts';
 import { OtherClient, type OtherClientOptions } from './other-client.ts';
 import { printRow } from './rows.ts';
+import type { StressRow } from './stress-row.ts';
 
 const heapMebibytes = 512;
 

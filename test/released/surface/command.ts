@@ -1,6 +1,6 @@
 import type { Argument, Command, Option } from 'commander';
-import { buildProgram } from '../../../cli/src/program.ts';
 import { processIo } from '../../../cli/src/framework/io.ts';
+import { buildProgram } from '../../../cli/src/program.ts';
 import { lockstep } from '../../support/command.ts';
 
 export async function commandFacts(): Promise<string[]> {
@@ -16,26 +16,26 @@ export async function commandFacts(): Promise<string[]> {
   ];
 }
 
-export interface CommandDefinition {
+export interface CommandEntry {
   /** Empty for `lockstep` itself. */
   readonly path: readonly string[];
   readonly command: Command;
 }
 
 /** Includes `lockstep` itself and hidden commands. */
-export function allCommands(): CommandDefinition[] {
+export function allCommands(): CommandEntry[] {
   return below({ path: [], command: buildProgram(processIo).command });
 }
 
-function below(verb: CommandDefinition): CommandDefinition[] {
-  const { path, command } = verb;
+function below(entry: CommandEntry): CommandEntry[] {
+  const { path, command } = entry;
   const commands = command.commands.flatMap((one) =>
     [one.name(), ...one.aliases()].map((name) => ({ path: [...path, name], command: one })),
   );
-  return [verb, ...commands.flatMap(below)];
+  return [entry, ...commands.flatMap(below)];
 }
 
-function factsOfCommand({ path, command }: CommandDefinition): string[] {
+function factsOfCommand({ path, command }: CommandEntry): string[] {
   const line = ['lockstep', ...path].join(' ');
   // Commander lists --help separately from other options. Every command has it, so it is listed only once.
   const options = path.length > 0 ? command.options : command.createHelp().visibleOptions(command);

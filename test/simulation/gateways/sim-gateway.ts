@@ -1,6 +1,9 @@
 import type { Duplex } from 'node:stream';
 import { JsonApi } from '../../../server/src/api/json/json-api.ts';
-import { noReplacements, type ReplacementHistory } from '../../../server/src/gateway/cluster-replacements.ts';
+import {
+  noReplacements,
+  type ReplacementHistory,
+} from '../../../server/src/gateway/cluster-replacements.ts';
 import { type Closers, openUpstreamService } from '../../../server/src/start/upstream-service.ts';
 import type { ClientNetwork } from '../../../server/testing/client-network.ts';
 import { SimApi } from '../../../server/testing/sim-api.ts';

@@ -20,7 +20,10 @@ export class SimSocket extends Duplex {
 
   private constructor(time: SimTime, path: PathOptions) {
     super({ allowHalfOpen: false });
-    this.#lane = new OneWayChannel(time, { ...path, deliver: (item) => this.#other.#receive(item) });
+    this.#lane = new OneWayChannel(time, {
+      ...path,
+      deliver: (item) => this.#other.#receive(item),
+    });
   }
 
   /** Returns the two ends of a connection. */

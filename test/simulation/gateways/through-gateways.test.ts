@@ -19,7 +19,7 @@ const root = fileURLToPath(new URL('../../..', import.meta.url));
 const hook = fileURLToPath(new URL('../../support/through-gateways.js', import.meta.url));
 const entry = fileURLToPath(new URL('../../runner/entry.ts', import.meta.url));
 
-/** Tests of behaviour that differs behind a gateway, and why. */
+/** Tests of behavior that differs behind a gateway, and why. */
 const different: ReadonlyMap<string, string> = new Map([
   [
     'enter() and leave() resolve when the events they wait for were compacted',

@@ -1,17 +1,21 @@
 import { promisify } from 'node:util';
-import { NewClusterState, recordsOf, singleMemberIds } from '../../../server/src/backup/new-cluster.ts';
+import {
+  NewClusterState,
+  recordsOf,
+  singleMemberIds,
+} from '../../../server/src/backup/new-cluster.ts';
 import { makeMember } from '../../../server/src/backup/restore.ts';
 import { type MemberConfig, resolveConfig } from '../../../server/src/config/config.ts';
 import type { Random } from '../../../server/src/core/base/random.ts';
 import { membershipOf } from '../../../server/src/core/raft/membership.ts';
 import { Member } from '../../../server/src/member/member.ts';
-import type { DataHost } from '../../../server/src/start/open-data.ts';
 import { memberOptions } from '../../../server/src/start/member-options.ts';
 import {
   addressesKnownTo,
   openOwnData,
   prepareReplacement,
 } from '../../../server/src/start/member-replacement.ts';
+import type { DataHost } from '../../../server/src/start/open-data.ts';
 import { SimDisk } from '../../../server/testing/sim-disk.ts';
 import type { SimNetwork } from '../../../server/testing/sim-network.ts';
 import { SimClock, type SimTime, wallStartMs } from '../../../server/testing/sim-time.ts';

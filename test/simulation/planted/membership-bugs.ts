@@ -51,7 +51,7 @@ export const membershipBugs: readonly PlantedBug[] = [
       .sort((left, right) => right - left)[membership.voters.length >> 1] as number,`,
       },
     ],
-    effect: 'Acknowledgements of learners are counted like those of voters.',
+    effect: 'Acknowledgments of learners are counted like those of voters.',
     seeds: 200,
   },
   {

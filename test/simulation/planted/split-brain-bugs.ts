@@ -84,8 +84,8 @@ export const splitBrainBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'server/src/start/peer-probe.ts',
-        find: 'readGaveWay(disk)',
-        replace: 'void (readGaveWay(disk) && disk.remove(gaveWayFile))',
+        find: 'readSupersededReason(disk)',
+        replace: 'void (readSupersededReason(disk) && disk.remove(supersededFile))',
       },
     ],
     effect: 'A member that has given way serves while the right cluster is down.',

@@ -146,8 +146,8 @@ export const stateBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${core}/machine.ts`,
-        find: "if (needsRoom(command) && this.alarms.has('nospace')) {",
-        replace: "if (needsRoom(command) && this.alarms.has('corrupt')) {",
+        find: "if (needsSpace(command) && this.alarms.has('nospace')) {",
+        replace: "if (needsSpace(command) && this.alarms.has('corrupt')) {",
       },
     ],
     effect: 'Writes are accepted during a nospace alarm.',

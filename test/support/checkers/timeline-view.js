@@ -7,7 +7,7 @@ const detail = document.getElementById('detail');
 const find = document.getElementById('find');
 const context = canvas.getContext('2d');
 
-const colours = {
+const colors = {
   ok: '#2f6fde',
   read: '#58a97b',
   refused: '#d98a1f',
@@ -48,7 +48,7 @@ for (const [kind, text] of Object.entries(words)) {
   const key = document.createElement('span');
   key.className = 'key';
   const box = document.createElement('i');
-  box.style.background = colours[kind];
+  box.style.background = colors[kind];
   key.append(box, text);
   document.getElementById('legend').append(key);
 }
@@ -132,7 +132,7 @@ function drawLane(lane, at) {
 
 function drawBar({ bar, left, right, top, searching }) {
   context.globalAlpha = searching && !matches.has(bar) ? 0.15 : 1;
-  context.fillStyle = colours[bar.kind];
+  context.fillStyle = colors[bar.kind];
   if (bar.to === null) {
     // An unknown outcome has no end: draw a solid start, then a thin line.
     if (xOf(bar.from) >= nameWidth) context.fillRect(left, top + 1, 10, rowHeight - 3);

@@ -129,14 +129,14 @@ describe('the commands of the documentation, with one member', { concurrency: 2 
     }
   });
 
-  test("the CLI and the HTTP API reject an empty key", async () => {
+  test('the CLI and the HTTP API reject an empty key', async () => {
     const put = await lockstep(['put', '', 'x', ...to]);
     assert.equal(put.code, 1);
     assert.match(put.stderr, /^lockstep: .*key is (not provided|empty)/);
     assert.match(await curl('-X', 'PUT', `http://${address}/v1/kv/`, '-d', '1'), /"empty_key"/);
   });
 
-  test("the CLI and the HTTP API reject an oversized request, and the member keeps running", async () => {
+  test('the CLI and the HTTP API reject an oversized request, and the member keeps running', async () => {
     const input = 'v'.repeat(limits.requestBytesMax + 1);
     const put = await lockstep(['put', 'large', ...to], { input });
     assert.equal(put.code, 1);
@@ -152,7 +152,7 @@ describe('the commands of the documentation, with one member', { concurrency: 2 
     assert.match(await curl(url), /not_found|no such key/);
   });
 
-  test("the CLI exits with 2 and suggests a next step when no member answers", async () => {
+  test('the CLI exits with 2 and suggests a next step when no member answers', async () => {
     const unused = `127.0.0.1:${await freePortRun(1)}`;
     const get = await lockstep(['get', 'a', '--endpoints', unused, '--timeout', '500ms']);
     assert.equal(get.code, 2);

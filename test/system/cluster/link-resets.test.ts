@@ -7,7 +7,7 @@ import { startBehindNetwork } from '../../support/real-cluster.ts';
 /** For a run of minutes, use `node --test`, because `npm test` would stop this file earlier. */
 const seconds = Number(process.env.LOCKSTEP_RESET_SECONDS ?? 5);
 
-test("a follower whose link to the leader is reset every second causes no election, and its writes continue", async (t) => {
+test('a follower whose link to the leader is reset every second causes no election, and its writes continue', async (t) => {
   const cluster = await startBehindNetwork(t);
   const before = await cluster.leader();
   const follower = cluster.others(before.leader)[0] ?? assert.fail();

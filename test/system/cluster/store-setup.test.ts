@@ -75,7 +75,7 @@ function copySecrets(from: Host, to: Host): void {
   });
 }
 
-describe("store setup", { concurrency: 2 }, () => {
+describe('store setup', { concurrency: 2 }, () => {
   test('an invitation mentions the DNS names it lacks, and offers no revocation that could remove a voter', async (t) => {
     const [a, b, c] = [await newHost(t), await newHost(t), await newHost(t)];
     await a.memberInit(a.address, undefined, ['store.test']);
@@ -299,7 +299,7 @@ describe("store setup", { concurrency: 2 }, () => {
     assert.equal(LOCKSTEP_ENDPOINTS, `${a.address},${address}`);
   });
 
-  test("a mistake prints the next step, changes nothing on its host, and keeps the quorum", async (t) => {
+  test('a mistake prints the next step, changes nothing on its host, and keeps the quorum', async (t) => {
     const [a, b, other] = [await firstHost(t), await newHost(t), await firstHost(t)];
     await assertRefused(
       a,
@@ -327,7 +327,8 @@ describe("store setup", { concurrency: 2 }, () => {
       [invitation.slice(0, -9), /truncated or corrupt/],
       ['', /no invitation was provided/],
     ];
-    for (const [text, message] of mistakes) await assertRefused(b, () => b.memberJoin(text), message);
+    for (const [text, message] of mistakes)
+      await assertRefused(b, () => b.memberJoin(text), message);
     await assertRefused(
       other,
       () => other.memberJoin(invitation),
@@ -376,7 +377,7 @@ describe("store setup", { concurrency: 2 }, () => {
     );
   });
 
-  test("init and join can be resumed after Ctrl-C", async (t) => {
+  test('init and join can be resumed after Ctrl-C', async (t) => {
     const [a, b] = [await newHost(t), await newHost(t)];
     for (const step of ['chown', 'daemon-reload'])
       await a.interrupt(step, () => a.memberInit(a.address));

@@ -41,7 +41,7 @@ test('a change of 10,000 keys is one revision, also for the members of version 1
     assert.equal(await revisions('s/'), 1);
   });
 
-  await t.test("a 1.0 member takes it in parts, and the CLI says so", async () => {
+  await t.test('a 1.0 member takes it in parts, and the CLI says so', async () => {
     assert.match(
       await old.import(documentOf(300, 'v'), 'b/', '--keys-only'),
       /in 3 transactions: the change is not atomic/,

@@ -91,7 +91,8 @@ async function play(
     const outcome = await run(step.user, [...words, '--output=json'], file);
     const isUndo = words[0] === 'revert';
     const isUncertain =
-      !isUndo && outcome.stderr.includes(`ROLE ${missingPermission[step.user]} m/.lockstep-document`);
+      !isUndo &&
+      outcome.stderr.includes(`ROLE ${missingPermission[step.user]} m/.lockstep-document`);
     if (section === undefined || isUncertain) {
       assert.match(outcome.stderr, /nothing was written/);
       assert.deepEqual([outcome.exitCode, await revisions()], [1, before]);

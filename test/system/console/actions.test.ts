@@ -8,7 +8,12 @@ import type { Page } from 'playwright-core';
 import { noBrowser } from '../../support/browser.ts';
 import { until } from '../../support/processes.ts';
 import { button, ConsoleSuite, confirm, logIn, shows } from '../support/console-page.ts';
-import { stageFailingJob, stageFleet, stageStuckLock, writeHost } from '../support/troubled-cluster.ts';
+import {
+  stageFailingJob,
+  stageFleet,
+  stageStuckLock,
+  writeHost,
+} from '../support/troubled-cluster.ts';
 
 describe('the actions of the console', { skip: noBrowser }, () => {
   const suite = new ConsoleSuite();
@@ -91,7 +96,7 @@ describe('the actions of the console', { skip: noBrowser }, () => {
     assert.equal((await hostStatus('web-1'))?.position, 1);
   });
 
-  test("requests no reboot of a host that became unhealthy after the dialog opened", async (t) => {
+  test('requests no reboot of a host that became unhealthy after the dialog opened', async (t) => {
     const page = await openAs(t, 'ada', 'fleet/web-1');
     await button(details(page), 'Reboot now…').click();
     await root.modify(keys.host('web-1'), (kv) =>

@@ -486,7 +486,7 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     assert.equal(await page.getByLabel('File contents').inputValue(), 'password: hunter2\n');
   });
 
-  test("imports the same keys as the CLI, and exports the file again", async (t) => {
+  test('imports the same keys as the CLI, and exports the file again', async (t) => {
     const path = join(temporaryDirectory(), 'app.yaml');
     const yaml = 'db:\n  port: 5432\n  version: "1.10"\nhosts:\n  - a\n  - b\n';
     await writeFile(path, yaml);

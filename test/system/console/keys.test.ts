@@ -294,7 +294,7 @@ describe('finding keys in the console', { skip: noBrowser }, () => {
     assert.deepEqual(counts, [2, 1], 'only the scripts and the image of the page itself');
   });
 
-  test('follows the colour scheme, fits a phone, and has named targets of 40 pixels there', async (t) => {
+  test('follows the color scheme, fits a phone, and has named targets of 40 pixels there', async (t) => {
     const session = await Session.open(suite.client, { ttl: 300 });
     t.after(() => session.close());
     await new Mutex(session, 'look/lock', { identity: 'a' }).acquire();

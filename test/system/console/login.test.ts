@@ -34,7 +34,7 @@ describe('the console of a cluster with users', { skip: noBrowser }, () => {
     await auth.grantPermission('ops', 'read', 'motto');
     await auth.addUser('ada', 'a password of hers');
     await auth.grantRole('ada', 'ops');
-    await root.put('config/colour', 'blue');
+    await root.put('config/color', 'blue');
     await root.put('public/size', '42');
     await root.put('public/open', 'true');
     await root.put('motto', 'onwards');
@@ -89,12 +89,12 @@ describe('the console of a cluster with users', { skip: noBrowser }, () => {
     await page.goBack();
 
     await row(page, 'config').click();
-    await row(page, 'colour').click();
+    await row(page, 'color').click();
     await page.getByRole('button', { name: 'Edit' }).click();
     await replaceText(page, 'green');
     await page.getByRole('button', { name: 'Save' }).click();
     await page.locator('#draft').waitFor({ state: 'detached' });
-    assert.equal((await root.get('config/colour'))?.value, 'green');
+    assert.equal((await root.get('config/color'))?.value, 'green');
     assert.equal(await page.getByText('You are not allowed to').count(), 0);
 
     const { id } = await root.leases.grant({ ttl: 600 });
@@ -188,7 +188,7 @@ describe('the console of a cluster with users', { skip: noBrowser }, () => {
   test('keeps unsaved text over the new login after a password change', async (t) => {
     await auth.addUser('cy', 'the first');
     await auth.grantRole('cy', 'ops');
-    const page = await openPage(t, 'keys/config/colour');
+    const page = await openPage(t, 'keys/config/color');
     await logIn(page, 'cy', 'the first');
     await button(page, 'Edit').click();
     await replaceText(page, 'mauve');

@@ -154,10 +154,10 @@ describe('the members in the console', { skip: noBrowser }, () => {
       .click();
     const down = page.locator('.card.down');
     await shows(down, [/^a down .* Unreachable from [bc] since \w{3} \d+ \w+, \d\d:\d\d /]);
-    const colour = await down
+    const color = await down
       .getByText('down', { exact: true })
       .evaluate((tag) => getComputedStyle(tag).backgroundColor);
-    assert.equal(colour, 'rgb(179, 38, 30)');
+    assert.equal(color, 'rgb(179, 38, 30)');
     await cluster.member(1).kill();
     await page
       .locator('.notices')

@@ -189,7 +189,7 @@ test('serve --check warns if others will refuse the certificate of the member', 
   );
 });
 
-test("a member that is waiting to join a cluster stops immediately on SIGTERM", async () => {
+test('a member that is waiting to join a cluster stops immediately on SIGTERM', async () => {
   const [listen, peerListen, unusedAddress] = (await freePorts(3)).map(
     (port) => `127.0.0.1:${port}`,
   );

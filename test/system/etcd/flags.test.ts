@@ -93,7 +93,7 @@ test('lockstep serve listens on https URLs with the given certificates', async (
   );
 });
 
-test("a link to the CLI named etcd starts a member", async () => {
+test('a link to the CLI named etcd starts a member', async () => {
   const directory = temporaryDirectory();
   const command = join(directory, 'etcd');
   symlinkSync(builtCommand, command);

@@ -49,7 +49,7 @@ const clients = [
       'watch PutEvent w/a 1 ',
       'watch PutEvent w/a 2 1',
       'watch DeleteEvent w/a  2',
-      'cancelled []',
+      'canceled []',
       'nothing happened',
       'lock True 10',
       'unlocked False True',

@@ -51,7 +51,7 @@ async function startFleet(t: TestContext) {
   return { web, first, token, options };
 }
 
-describe("fleet setup", { concurrency: 3 }, () => {
+describe('fleet setup', { concurrency: 3 }, () => {
   test('init makes a store with TLS and users, a group and the webhook, and can be repeated', async (t) => {
     const { web, first, token, options } = await startFleet(t);
     assert.deepEqual(web.texts, [
@@ -162,7 +162,7 @@ describe("fleet setup", { concurrency: 3 }, () => {
     assert.match(readFileSync(host.paths.agent, 'utf8'), /--serves http/);
   });
 
-  test("a mistake in join prints the next step", async (t) => {
+  test('a mistake in join prints the next step', async (t) => {
     const { web, first, token } = await startFleet(t);
     const host = new SetupHost(t, 'web-2');
     const withOptions =
@@ -209,7 +209,7 @@ describe("fleet setup", { concurrency: 3 }, () => {
     );
   });
 
-  test("a mistake in init prints the next step, and a dry run changes nothing", async (t) => {
+  test('a mistake in init prints the next step, and a dry run changes nothing', async (t) => {
     const [web, host] = [await startWeb(t), new SetupHost(t, 'web-1')];
     const options = { notify: `${web.url}/hook`, address: `127.0.0.1:${await freePortRun(2)}` };
     const mistakes: [object, RegExp][] = [

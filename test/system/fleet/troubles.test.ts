@@ -91,12 +91,14 @@ async function told(t, happen): Promise<string[]> {
   await happen(fleet, machines);
   await fleet.pass(4.5 * minuteMs);
   const status = await fleet.status();
-  const colours = new Proxy({}, { get: () => String });
+  const colors = new Proxy({}, { get: () => String });
   const lines = [
-    ...statusLines(status, { colours, shownMax: 10 })
+    ...statusLines(status, { colors, shownMax: 10 })
       .filter(Boolean)
       .map((line) => `status:  ${line}`),
-    ...fleetConcerns(viewModelOf(status)).map(({ title, detail }) => `console: ${title}. ${detail}`),
+    ...fleetConcerns(viewModelOf(status)).map(
+      ({ title, detail }) => `console: ${title}. ${detail}`,
+    ),
     ...[...messages.values()].map((text) => `webhook: ${text}`),
   ];
   return lines.map((line) =>

@@ -23,7 +23,7 @@ describe('webhooks', () => {
   const member = new MemberWithCli();
   const status = async () => String((await member.at('reboot', 'status')).stdout);
 
-  test("fleet set tests a new or failing webhook, and status names one that rejects messages", async (t) => {
+  test('fleet set tests a new or failing webhook, and status names one that rejects messages', async (t) => {
     const receiver = await startReceiver(t);
     const set = () => member.at('reboot', 'fleet', 'set', '--notify', receiver.url);
     receiver.status = 404;

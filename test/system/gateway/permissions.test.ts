@@ -44,7 +44,7 @@ test('the numbers of writes belong to one user at all gateways', { skip }, async
   assert.deepEqual([read.reply.kvs[0].value, read.reply.kvs[0].version], ['important', 1]);
 });
 
-test("a lock and a job pass on if their process has lost its permissions", { skip }, async (t) => {
+test('a lock and a job pass on if their process has lost its permissions', { skip }, async (t) => {
   const { endpoints, client, auth } = await startWithUsers(t, {});
   const [holder, leader] = [0, 1].map(
     () => new Client({ endpoints, auth: { name: 'ada', password: 'old' } }),
@@ -79,7 +79,7 @@ test("a lock and a job pass on if their process has lost its permissions", { ski
   );
 });
 
-test("a numbered transaction needs permissions for all its keys", { skip }, async (t) => {
+test('a numbered transaction needs permissions for all its keys', { skip }, async (t) => {
   const { endpoints, client } = await startWithUsers(t, {});
   const [address = ''] = endpoints;
   await client.put('secret', 'important');
@@ -100,7 +100,9 @@ test("a numbered transaction needs permissions for all its keys", { skip }, asyn
   assert.deepEqual(codes, [...Array(4).fill('permission_denied'), undefined]);
 });
 
-test("callers without permissions are rejected before anything else happens", { skip }, async (t) => {
+test('callers without permissions are rejected before anything else happens', {
+  skip,
+}, async (t) => {
   const { endpoints, client } = await startWithUsers(t, {});
   const [address = ''] = endpoints;
   await client.put('config/a', '1');

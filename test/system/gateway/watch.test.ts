@@ -47,7 +47,7 @@ class Scene {
       clock: new SystemClock(),
       history: new RestoreDetector({ cluster, replaced: () => assert.fail('there is no restore') }),
       currentRevision: () => cluster.currentRevision(),
-      authorise: (user, ranges) => cluster.authorise(user, ranges),
+      authorize: (user, ranges) => cluster.authorize(user, ranges),
     });
   }
 

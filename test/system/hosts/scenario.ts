@@ -8,7 +8,7 @@ import { packageUnderTest } from './guest-system.ts';
 export interface Scenario extends FleetSetUp {
   /** Selects the scenario on the command line. */
   readonly name: string;
-  /** The behaviour that the scenario expects. */
+  /** The behavior that the scenario expects. */
   readonly title: string;
   /** By default, the guests begin with the package under test installed. */
   readonly beginsWith?: 'a release' | 'release 1.3' | 'no package';

@@ -24,9 +24,9 @@ import { TcpProxy } from '../../support/tcp-proxy.ts';
 /** Touches the file $BEAT every 50 ms, for at most a minute in case a failed test does not stop it. */
 const live = 'for _ in $(seq 1200); do : > "$BEAT"; sleep 0.05; done';
 /** Prints a line on SIGTERM and continues. Its child ignores SIGTERM. */
-const stubborn = `trap "echo signalled" TERM; (trap "" TERM; ${live}) & echo "pid $$"; ${live}`;
+const stubborn = `trap "echo signaled" TERM; (trap "" TERM; ${live}) & echo "pid $$"; ${live}`;
 /** Exits with 0 on SIGTERM and leaves a child that ignores SIGTERM. */
-const polite = `trap "echo signalled; exit 0" TERM; (trap "" TERM; ${live}) & echo "pid $$"; ${live}`;
+const polite = `trap "echo signaled; exit 0" TERM; (trap "" TERM; ${live}) & echo "pid $$"; ${live}`;
 
 function startLock(cluster: RealCluster, args: readonly string[], options: ProgramOptions = {}) {
   const defaults = { LOCKSTEP_ENDPOINTS: cluster.endpoints.join(','), BEAT: '/dev/null' };
@@ -111,7 +111,7 @@ describe('lockstep lock', { concurrency: 3 }, () => {
     proxy.silence();
     for (const { program, beat, pid, nextBeganAt } of both) {
       assert.deepEqual(await program.ended(), { code: 122, signal: null }, program.describe());
-      assert.match(program.stdout, /signalled\n/);
+      assert.match(program.stdout, /signaled\n/);
       assert.match(
         program.stderr,
         /^lockstep: the lock was lost: .* not renewed in time; terminating the command/m,
@@ -127,7 +127,7 @@ describe('lockstep lock', { concurrency: 3 }, () => {
     assert.ok(graceMs <= 800, both[0].program.stderr);
   });
 
-  test("lockstep lock kills its command immediately after a pause longer than the TTL", async () => {
+  test('lockstep lock kills its command immediately after a pause longer than the TTL', async () => {
     const stopped = startLock(cluster, ['stopped', '--ttl', '4', '--', 'sh', '-c', stubborn]);
     const pid = await pidOf(stopped);
     stopped.kill('SIGSTOP');
@@ -136,7 +136,7 @@ describe('lockstep lock', { concurrency: 3 }, () => {
     stopped.kill('SIGCONT');
     assert.equal((await stopped.ended()).code, 122, stopped.describe());
     assert.match(stopped.stderr, /the lock was lost: .*; killing the command\n$/);
-    assert.doesNotMatch(stopped.stdout, /signalled/);
+    assert.doesNotMatch(stopped.stdout, /signaled/);
     await groupIsGone(pid);
   });
 
@@ -147,7 +147,7 @@ describe('lockstep lock', { concurrency: 3 }, () => {
     await lockstep(['del', 'removed/', '--prefix'], { variables });
     assert.equal((await removed.ended()).code, 122, removed.describe());
     assert.match(removed.stderr, /removed\/.+ was deleted; terminating the command/);
-    assert.match(removed.stdout, /signalled/);
+    assert.match(removed.stdout, /signaled/);
     await groupIsGone(pid);
   });
 
@@ -193,17 +193,17 @@ describe('lockstep lock', { concurrency: 3 }, () => {
     const directory = temporaryDirectory();
     for (const signal of ['SIGINT', 'SIGHUP', 'SIGUSR1', 'SIGUSR2'] as const) {
       const gate = join(directory, signal);
-      const patient = `trap 'echo signalled; until [ -e ${gate} ]; do sleep 0.05; done; exit 5' INT HUP USR1 USR2
+      const patient = `trap 'echo signaled; until [ -e ${gate} ]; do sleep 0.05; done; exit 5' INT HUP USR1 USR2
         echo "pid $$"; while :; do sleep 0.05; done`;
       const program = startLock(cluster, ['signals', '--', 'sh', '-c', patient]);
       await pidOf(program);
       program.kill(signal);
-      await program.said(/signalled/);
+      await program.said(/signaled/);
       const tried = await startLock(cluster, ['signals', '--try', '--', 'true']).ended();
       assert.equal(tried.code, 121, 'the lock is held until the command has exited');
       writeFileSync(gate, '');
       assert.equal((await program.ended()).code, 5, program.describe());
-      assert.equal(program.stdout.match(/signalled/g)?.length, 1);
+      assert.equal(program.stdout.match(/signaled/g)?.length, 1);
       assert.equal((await startLock(cluster, ['signals', '--try', '--', 'true']).ended()).code, 0);
     }
   });

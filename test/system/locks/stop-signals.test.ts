@@ -149,14 +149,14 @@ test('closeOnSignals', async (t) => {
 
   await t.test('starts no run of a job during before', async (t) => {
     const program = `
-      const signalled = once(process, 'SIGTERM');
+      const signaled = once(process, 'SIGTERM');
       let isStopping = false;
       closeOnSignals(client, { before: () => sleep(1_000).then(() => log('before')) });
       const task = async (_, { number }) => {
         if (isStopping) log('too late');
         if (number > 1) return;
         log('began');
-        await signalled;
+        await signaled;
         isStopping = true;
       };
       await new PeriodicJob(client, process.env.LOCK, { everyMs: 50, task }).run();
@@ -203,9 +203,9 @@ test('closeOnSignals', async (t) => {
       const app = fastify();
       app.addHook('onClose', async () => log('database closed'));
       app.get('/', async () => {
-        const signalled = once(process, 'SIGTERM');
+        const signaled = once(process, 'SIGTERM');
         log('began');
-        await signalled;
+        await signaled;
         return new Mutex(client, 'request').run(({ signal }) => (signal.aborted ? 'cut' : 'answered'));
       });
       const url = await app.listen({ host: '127.0.0.1', port: 0 });

@@ -4,9 +4,9 @@ import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import type { Command } from 'commander';
-import { buildProgram } from '../../../cli/src/program.ts';
 import { pathOf } from '../../../cli/src/framework/command-path.ts';
 import { processIo } from '../../../cli/src/framework/io.ts';
+import { buildProgram } from '../../../cli/src/program.ts';
 import { lockstepScript } from '../../support/built-command.ts';
 import { lockstep } from '../../support/command.ts';
 import { freePortRun } from '../../support/ports.ts';
@@ -71,7 +71,7 @@ async function examples(): Promise<Map<string, string[]>> {
         lines.filter((line) => line !== '' && !line.startsWith('#')),
       );
     }
-    for (const verb of command.commands) await read(verb);
+    for (const child of command.commands) await read(child);
   };
   await read(buildProgram(processIo).command);
   return found;
@@ -143,7 +143,9 @@ describe('the examples of the help texts', () => {
 
   test('all run without an error', async () => {
     const shown = await examples();
-    const withNone = [...shown].filter(([, lines]) => lines.length === 0).map(([command]) => command);
+    const withNone = [...shown]
+      .filter(([, lines]) => lines.length === 0)
+      .map(([command]) => command);
     assert.deepEqual(withNone, [], 'every command has an example');
     assert.ok(shown.size > 20, [...shown.keys()].join(', '));
     const typed = new Set<string>();
@@ -159,7 +161,9 @@ describe('the examples of the help texts', () => {
     };
     // These examples need no keys of other examples, so they run in parallel with the rest.
     const apart = ['serve', 'dev', 'completion', 'help'];
-    const others = [...shown.keys()].filter((command) => !apart.includes(command) && command !== 'erase');
+    const others = [...shown.keys()].filter(
+      (command) => !apart.includes(command) && command !== 'erase',
+    );
     // Erasing compacts the store, and other examples name early revisions.
     await Promise.all([typeAll(apart), typeAll([...others, 'erase'])]);
   });
@@ -175,7 +179,8 @@ describe('the examples of the help texts', () => {
     // No example starts a second agent for the same host.
     if (command === 'reboot confirm') return assert.match(stderr, /no other machine claims to be/);
     // No example has written a token. The setup tests cover this command.
-    if (command === 'reboot join') return assert.match(stderr, /expected a join token .* or a file/);
+    if (command === 'reboot join')
+      return assert.match(stderr, /expected a join token .* or a file/);
     // The cluster is younger than the time of this example.
     if (command === 'revert' && line.includes('--at')) {
       assert.match(stderr, /^lockstep: no matching keys existed at that time.*\n$/);

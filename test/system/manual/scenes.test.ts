@@ -255,7 +255,10 @@ describe('the manual', { concurrency: 2 }, () => {
       const [add, grant, get = ''] = commandsOf(identity);
       const permissions =
         'lockstep role add ops; lockstep role grant-permission ops readwrite config/ --prefix';
-      await shell.run(`lockstep user add root:secret; ${permissions}; lockstep put config/a 1`, root);
+      await shell.run(
+        `lockstep user add root:secret; ${permissions}; lockstep put config/a 1`,
+        root,
+      );
       await shell.run(`lockstep auth enable; ${add}; ${grant}`, root);
       assert.equal(await shell.run(get), 'config/a\n1\n');
     },
@@ -334,7 +337,7 @@ describe('the manual', { concurrency: 2 }, () => {
 const notTyped: readonly (readonly [section: RegExp, why: string])[] = [
   [
     /^docs\/reboots\/(managing-hosts\.md|rolling-reboots\.md: (Set up a fleet|Try it))/,
-    'the tests of the set-up and the check on real kernels run these',
+    'the tests of the setup and the check on real kernels run these',
   ],
   [/^docs\/operate\/install\.md/, 'installs packages'],
   [

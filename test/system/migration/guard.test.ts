@@ -8,7 +8,7 @@ import type {
   WatchCreateRequest,
   WatchRequestSchema,
 } from '../../../server/src/etcd/gen/rpc_pb.ts';
-import { rangeOfPrefix, ClusterClient } from '../../../server/src/etcd/migration/cluster-client.ts';
+import { ClusterClient, rangeOfPrefix } from '../../../server/src/etcd/migration/cluster-client.ts';
 import { TargetGuard } from '../../../server/src/etcd/migration/target-guard.ts';
 import { WatchFeed } from '../../../server/src/etcd/migration/watch-feed.ts';
 import {
@@ -28,7 +28,11 @@ test('a migration moves its watch to another endpoint if a member has no leader'
   const endpoints = [apis.address, proxy.address];
   const asked = new EtcdClient({ endpoints, callTimeoutMs: 5_000 });
   const { signal } = new AbortController();
-  const feed = new WatchFeed(new ClusterClient('source', asked, { signal, tell: () => {} }), range, 0);
+  const feed = new WatchFeed(
+    new ClusterClient('source', asked, { signal, tell: () => {} }),
+    range,
+    0,
+  );
   t.after(() => {
     feed.close();
     asked.close();

@@ -93,7 +93,7 @@ test('a migration detects writes at the target that were compacted', async (t) =
   assert.equal((await target.client.get('app/b'))?.value, 'live');
 });
 
-test('a migration continues after a compaction at the target, and recognises its own value of the largest size', async (t) => {
+test('a migration continues after a compaction at the target, and recognizes its own value of the largest size', async (t) => {
   const [source, target] = await sides(t);
   const largest = 1_572_864 - 'app/large'.length;
   await source.client.put('app/large', 'x'.repeat(largest));

@@ -147,7 +147,7 @@ test('a migration uses the next endpoint if the first does not answer', async (t
   assert.equal(keys, 1);
 });
 
-test('a migration that was interrupted continues, and recognises its own keys at the target', async (t) => {
+test('a migration that was interrupted continues, and recognizes its own keys at the target', async (t) => {
   const [source, target] = await sides(t);
   for (let at = 0; at < 300; at++) await source.client.put(`app/${at}`, '1');
   const first = new MigrationRun(source, target);

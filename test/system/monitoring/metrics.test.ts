@@ -290,7 +290,7 @@ describe('metrics of a member with a small quota', () => {
   });
 });
 
-describe("metrics of a member whose history exceeds its space", () => {
+describe('metrics of a member whose history exceeds its space', () => {
   const small = oneMember({ quotaBytes: mebibyte, autoCompactionMode: 'periodic' });
   before(() => small.start());
   after(() => small.stop());

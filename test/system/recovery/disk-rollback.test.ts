@@ -43,7 +43,7 @@ async function restart(member: MemberProcess): Promise<void> {
   await member.ready();
 }
 
-test("a member whose data directory was rolled back gets the lost entries again, and the leader reports it", async (t) => {
+test('a member whose data directory was rolled back gets the lost entries again, and the leader reports it', async (t) => {
   // Only the leader to which the member had confirmed the entries can report their loss, so another election must not
   // happen, also on a busy machine.
   const cluster = await startCluster(t, 3, [...smallFiles, '--election-ms', '3000']);
@@ -127,7 +127,7 @@ test('a member with writes that the others have lost stops, lists them, and join
   );
 });
 
-test("a member with a damaged log rejoins automatically after it was replaced", async (t) => {
+test('a member with a damaged log rejoins automatically after it was replaced', async (t) => {
   const cluster = await startCluster(t, 3);
   const { leader } = await cluster.leader();
   const [member] = cluster.others(leader);
@@ -150,7 +150,7 @@ test("a member with a damaged log rejoins automatically after it was replaced", 
   assert.equal(await run([member], 'get', 'k', '--count-only'), '1\n');
 });
 
-test("a member with readable files also rejoins automatically after it was replaced", async (t) => {
+test('a member with readable files also rejoins automatically after it was replaced', async (t) => {
   const cluster = await startCluster(t, 3);
   const { leader } = await cluster.leader();
   const [member] = cluster.others(leader);

@@ -44,7 +44,7 @@ test('a member that was recovered by mistake stops, and joins again after each r
   await replace();
 });
 
-test("a majority reports a split brain that began unnoticed, and stays ready", async (t) => {
+test('a majority reports a split brain that began unnoticed, and stays ready', async (t) => {
   const cluster = await settledCluster(t);
   const [a, c] = [cluster.member(0), cluster.member(2)];
   await c.stop();

@@ -7,7 +7,7 @@ import { parseCondition, runCheck } from '@lockstep/reboot-coordinator/node';
 import { temporaryDirectory, until } from '../../support/processes.ts';
 import { noPrometheus, Prometheus } from './prometheus.ts';
 
-test("a Prometheus restart does not make a condition pass", {
+test('a Prometheus restart does not make a condition pass', {
   skip: noPrometheus,
 }, async (t) => {
   const rules = [

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runDemo, survivors } from './demo-fleet.ts';
 
-test("the fleet demo completes a good update without a failed request and blocks a bad update", async () => {
+test('the fleet demo completes a good update without a failed request and blocks a bad update', async () => {
   const { code, stdout, stderr, left } = await runDemo([]);
   const text = `${stdout}\n${stderr}`;
   assert.equal(code, 0, text);

@@ -38,10 +38,10 @@ async function watch(t: TestContext, builder: WatchBuilder): Promise<Watching> {
   watcher.on('delete', ({ key }, before) => {
     events.push(`${key} gone${before ? ` was ${before.value}` : ''}`);
   });
-  let cancelled: Promise<void> | undefined;
+  let canceled: Promise<void> | undefined;
   const cancel = (): Promise<void> => {
-    cancelled ??= watcher.cancel();
-    return cancelled;
+    canceled ??= watcher.cancel();
+    return canceled;
   };
   t.after(cancel);
   return { events, cancel };
@@ -177,7 +177,7 @@ function featureTests(serve: Serve): void {
     await assert.rejects(forgotten.keepaliveOnce(), /is expired or revoked/);
   });
 
-  test('watches from a past revision, with filters, until the watch is cancelled', async (t) => {
+  test('watches from a past revision, with filters, until the watch is canceled', async (t) => {
     const { header } = await client.put('w/a').value('1');
     await client.put('w/a').value('2');
     const past = client.watch().prefix('w/').withPreviousKV().startRevision(header.revision);

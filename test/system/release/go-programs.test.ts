@@ -32,7 +32,7 @@ test('the Go lines of the manual print a change', { skip }, async (t) => {
     .said(/^config\/color blue\n/, () => shell.run('lockstep put config/color blue'));
 });
 
-test("the Go program in the guide waits for a lock held by the CLI", { skip }, async (t) => {
+test('the Go program in the guide waits for a lock held by the CLI', { skip }, async (t) => {
   const shell = await Shell.open(t);
   await build(shell, codeOf('docs/guide/connect.md: Locking from Go', 'go')[0]);
   await shell.serve();

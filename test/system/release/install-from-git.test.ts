@@ -31,7 +31,7 @@ async function assertWorks(project: string): Promise<void> {
   assert.ok(bytes <= 15_000_000, `${bytes} bytes`);
 }
 
-test("npm installs the CLI and the libraries from the git URL, without a warning", async () => {
+test('npm installs the CLI and the libraries from the git URL, without a warning', async () => {
   const project = temporaryDirectory();
   write(project, { 'package.json': '{}' });
   const { stderr } = await npm(['install', '--no-audit', '--no-fund', url], project);
@@ -40,7 +40,7 @@ test("npm installs the CLI and the libraries from the git URL, without a warning
   await assertWorks(project);
 });
 
-test("pnpm installs the CLI and the libraries from the git URL", async () => {
+test('pnpm installs the CLI and the libraries from the git URL', async () => {
   const pnpm = join(await projectWith('pnpm@10'), 'node_modules/.bin/pnpm');
   const { stdout: commit } = await run('git', ['rev-parse', 'HEAD'], { cwd: repository });
   const source = `${url}#${commit.trim()}`;

@@ -202,7 +202,7 @@ exit 1
   test('the packaged command serves the console, and checks schemas and passwords', () =>
     assertCliComplete(join(tree, 'usr/bin/lockstep')));
 
-  test("the archive installs the CLI for a user, and can do so again", async () => {
+  test('the archive installs the CLI for a user, and can do so again', async () => {
     // A small program instead of the real executable saves time.
     const program = join(work, 'program');
     write(work, { program: `#!/bin/sh\necho ${version}\n`, 'program.licenses': '' });

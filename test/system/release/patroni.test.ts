@@ -91,7 +91,7 @@ function testPatroni(plan: () => Promise<Deployment>): void {
     await store.kill();
   });
 
-  test('one node initialises the database, and the other copies it', async () => {
+  test('one node initializes the database, and the other copies it', async () => {
     const leader = await settled();
     await leader.sql('create table sales (at serial, what text)');
     await sell(leader, 'tea');

@@ -7,8 +7,8 @@ import { freePorts } from '../../support/ports.ts';
 import { lockstep, temporaryDirectory, until } from '../../support/processes.ts';
 import { startCluster } from '../../support/real-cluster.ts';
 import { codeOf } from '../manual/blocks.ts';
-import { noPatroni, PatroniNode } from './patroni-node.ts';
 import { FakeHost } from './fake-host.ts';
+import { noPatroni, PatroniNode } from './patroni-node.ts';
 
 const section = 'docs/reboots/load-balancers.md: PostgreSQL with Patroni';
 const withinMs = 240_000;

@@ -69,7 +69,7 @@ import { ClosedError, LockstepError, Session } from 'lockstep/client';
 import { Mutex } from 'lockstep/locks';
 import { createTestCluster } from 'lockstep/server/testing';
 
-it('runs a job under a lock and recognises errors', async () => {
+it('runs a job under a lock and recognizes errors', async () => {
   const cluster = await createTestCluster();
   const client = cluster.client();
   const session = await Session.open(client);
@@ -215,7 +215,7 @@ test('the client alone takes less than 1 MB with its dependency, and renews from
   }
 });
 
-test("the root tarball installs the CLI and the libraries", async () => {
+test('the root tarball installs the CLI and the libraries', async () => {
   write(project, { 'one-copy.mjs': program.replace('CLIENT', 'lockstep/client') });
   const { stdout: version } = await run('node_modules/.bin/lockstep', ['--version'], {
     cwd: project,

@@ -148,10 +148,10 @@ async function checkTable(t: TestContext, address = ''): Promise<void> {
   }
 }
 
-test("a member follows the permissions table", async (t) => {
+test('a member follows the permissions table', async (t) => {
   await checkTable(t, (await startCluster(t, 1)).endpoints[0]);
 });
 
-test("a gateway over etcd follows the permissions table", { skip: noEtcd }, async (t) => {
+test('a gateway over etcd follows the permissions table', { skip: noEtcd }, async (t) => {
   await checkTable(t, (await startGateways(t, { gateways: 1 })).endpoints[0]);
 });

@@ -24,7 +24,7 @@ async function login(address: string, name: string, password: string): Promise<s
   return `Bearer ${token}`;
 }
 
-test("permission changes apply to all members immediately, and survive kills and snapshots", async (t) => {
+test('permission changes apply to all members immediately, and survive kills and snapshots', async (t) => {
   const cluster: RealCluster = await startCluster(t, 3);
   const client = (auth?: ClientAuth, endpoints = cluster.endpoints): Client => {
     const made = new Client({ endpoints, learnEndpoints: false, auth });

@@ -6,13 +6,13 @@ import { PassThrough } from 'node:stream';
 import { init as memberInit } from '../../../cli/src/cluster/setup/init.ts';
 import { invite } from '../../../cli/src/cluster/setup/invite.ts';
 import { join as memberJoin } from '../../../cli/src/cluster/setup/join.ts';
+import { type Answer, type Context, processIo } from '../../../cli/src/framework/index.ts';
 import { buildProgram } from '../../../cli/src/program.ts';
 import { type InitOptions, init } from '../../../cli/src/reboots/setup/init.ts';
 import { join } from '../../../cli/src/reboots/setup/join.ts';
 import { agentUnit, type Machine, memberUnit } from '../../../cli/src/setup/machine.ts';
 import { type Paths, pathsBelow } from '../../../cli/src/setup/paths.ts';
 import { splitWords, variablesIn } from '../../../cli/src/setup/settings-file.ts';
-import { type Answer, type Context, processIo } from '../../../cli/src/framework/index.ts';
 import { write } from '../../support/installed-package.ts';
 import { Program, type TestLike, temporaryDirectory } from '../../support/processes.ts';
 

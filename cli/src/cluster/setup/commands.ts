@@ -1,5 +1,5 @@
-import { tlsSanOption } from '../../setup/tls-san-option.ts';
 import { type Context, defineCommand } from '../../framework/index.ts';
+import { tlsSanOption } from '../../setup/tls-san-option.ts';
 
 async function machineOf({ io }: Context) {
   return (await import('../../setup/machine.ts')).thisMachine(io.env);

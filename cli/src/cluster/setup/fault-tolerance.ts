@@ -46,7 +46,9 @@ export async function faultToleranceOf(
   members: readonly MemberInfo[],
 ): Promise<FaultTolerance> {
   const voters = members.filter(({ isLearner }) => !isLearner);
-  const statuses = await Promise.all(voters.map((voter) => statusOf(context, voter, slowProbeMsMax)));
+  const statuses = await Promise.all(
+    voters.map((voter) => statusOf(context, voter, slowProbeMsMax)),
+  );
   const silent = voters.filter((_, at) => statuses[at] === undefined);
   const quorum = Math.floor(voters.length / 2) + 1;
   const survives = Math.max(0, voters.length - silent.length - quorum);

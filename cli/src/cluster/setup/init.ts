@@ -1,18 +1,18 @@
 /** Starts the first member of a store. */
 import { Auth, type Client, type MemberInfo, Members } from '@lockstep/client';
+import { type Answer, type Context, withClient } from '../../framework/index.ts';
 import { contextOf } from '../../setup/access.ts';
 import { adminAccess, notFirstHost } from '../../setup/admin-file.ts';
-import { HostChanges } from '../../setup/host-changes.ts';
 import { dataDirOf, namesIn } from '../../setup/data-directory.ts';
-import { type Machine, memberUnit, requireRoot, requireUnit } from '../../setup/machine.ts';
+import { HostChanges } from '../../setup/host-changes.ts';
 import {
-  type MemberOptions,
   type LocalMember,
+  type MemberOptions,
   planMember,
   planRestoredMember,
   startMember,
 } from '../../setup/local-member.ts';
-import { type Answer, type Context, withClient } from '../../framework/index.ts';
+import { type Machine, memberUnit, requireRoot, requireUnit } from '../../setup/machine.ts';
 import { faultToleranceOf, statusAt } from './fault-tolerance.ts';
 
 export interface InitOptions extends MemberOptions {
@@ -55,7 +55,11 @@ export async function init(
   };
 }
 
-async function plan(context: Context, options: InitOptions, machine: Machine): Promise<LocalMember> {
+async function plan(
+  context: Context,
+  options: InitOptions,
+  machine: Machine,
+): Promise<LocalMember> {
   const { paths } = machine;
   if (options.restore === undefined) {
     return planMember(

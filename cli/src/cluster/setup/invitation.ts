@@ -1,7 +1,12 @@
 /** What a host needs to run a member. Valid for as long as that member is in the member list. */
 import type { IssuedCertificate } from '../../certificates/certificate.ts';
-import { decodeSecret, encodeSecret, readSecretOperand, isSingleLine } from '../../setup/token-encoding.ts';
 import { type Io, UsageError } from '../../framework/index.ts';
+import {
+  decodeSecret,
+  encodeSecret,
+  isSingleLine,
+  readSecretOperand,
+} from '../../setup/token-encoding.ts';
 
 export interface Invitation {
   /** The client address of the invited member. */

@@ -12,6 +12,7 @@ import {
 } from '@lockstep/client';
 import { parseAddress } from '@lockstep/client/internal/base';
 import type { Authority } from '../../certificates/certificate.ts';
+import { type Answer, type Context, isUnanswered, withClient } from '../../framework/index.ts';
 import { contextOf } from '../../setup/access.ts';
 import {
   adminAccess,
@@ -32,9 +33,8 @@ import {
   servedCertificate,
   without,
 } from '../../setup/member-certificate.ts';
-import { type Answer, type Context, isUnanswered, withClient } from '../../framework/index.ts';
-import { encodeInvitation, type Invitation } from './invitation.ts';
 import { statusOf } from './fault-tolerance.ts';
+import { encodeInvitation, type Invitation } from './invitation.ts';
 
 interface Reservation {
   /** `taken`: the member is reachable. `open`: no member has joined yet, so it has no vote. */
@@ -163,7 +163,10 @@ async function inviteeCredentials(
   return { name, password };
 }
 
-async function reservationFor(inviting: InviteContext, members: readonly MemberInfo[]): Promise<Reservation> {
+async function reservationFor(
+  inviting: InviteContext,
+  members: readonly MemberInfo[],
+): Promise<Reservation> {
   const { client, address } = inviting;
   const here = members.filter(({ peerAddress }) => peerAddress === address.peer);
   const started = here.filter(({ name }) => name !== '');
@@ -195,7 +198,10 @@ function openReservation(member: MemberInfo, notes: readonly string[]): Reservat
 }
 
 /** A member is reachable if either this host or the cluster can reach it. */
-async function isReachable({ context, client }: InviteContext, member: MemberInfo): Promise<boolean> {
+async function isReachable(
+  { context, client }: InviteContext,
+  member: MemberInfo,
+): Promise<boolean> {
   if ((await statusOf(context, member)) !== undefined) return true;
   for (const end = Date.now() + linkMsMax; Date.now() < end; await sleep(500)) {
     if ((await unreachable(client)).includes(member.memberId)) return false;

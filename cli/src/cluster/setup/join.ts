@@ -2,9 +2,17 @@
 import { chmod } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LockstepError, type MemberInfo, Members } from '@lockstep/client';
+import {
+  type Answer,
+  type Context,
+  isUnanswered,
+  warn,
+  withClient,
+} from '../../framework/index.ts';
+import { listenFault } from '../../framework/listen-fault.ts';
 import { contextOf } from '../../setup/access.ts';
-import { HostChanges, type PlannedFile, publicMode } from '../../setup/host-changes.ts';
 import { dataDirOf, prepareDataDir } from '../../setup/data-directory.ts';
+import { HostChanges, type PlannedFile, publicMode } from '../../setup/host-changes.ts';
 import {
   hasExited,
   isStarted,
@@ -18,13 +26,11 @@ import {
 } from '../../setup/machine.ts';
 import { checkPorts, type MemberAddress, parseMemberAddress } from '../../setup/member-address.ts';
 import { untilServed } from '../../setup/member-certificate.ts';
-import { type Answer, type Context, isUnanswered, warn, withClient } from '../../framework/index.ts';
-import { listenFault } from '../../framework/listen-fault.ts';
-import { readInvitation, type Invitation } from './invitation.ts';
+import { faultToleranceOf, statusAt, statusOf } from './fault-tolerance.ts';
+import { type Invitation, readInvitation } from './invitation.ts';
 import { checkFormerMember, checkHost, planFiles } from './joined-files.ts';
 import { planCertificate } from './offered-certificate.ts';
 import { checkInbound, checkOutbound, type PeerTls } from './peer-check.ts';
-import { faultToleranceOf, statusAt, statusOf } from './fault-tolerance.ts';
 
 interface JoinContext {
   readonly context: Context;

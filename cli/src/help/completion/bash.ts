@@ -1,5 +1,5 @@
-import { tables } from './tables.ts';
 import type { CommandTree } from './command-tree.ts';
+import { tables } from './tables.ts';
 
 /** Supports bash 3.2 and later, without the bash-completion package. */
 export function bashCompletion(vocabulary: CommandTree): string {

@@ -1,5 +1,5 @@
+import type { CommandTree, KnownCommand, KnownOption, Values } from './command-tree.ts';
 import { wordsAt } from './tables.ts';
-import type { KnownCommand, KnownOption, Values, CommandTree } from './command-tree.ts';
 
 /** Supports fish 3 and later. */
 export function fishCompletion({ commands }: CommandTree): string {

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { bashCompletion } from './bash.ts';
-import { fishCompletion } from './fish.ts';
 import { commandTree } from './command-tree.ts';
+import { fishCompletion } from './fish.ts';
 import { zshCompletion } from './zsh.ts';
 
 const scripts = { bash: bashCompletion, zsh: zshCompletion, fish: fishCompletion };

@@ -1,5 +1,5 @@
 /** Shell functions for bash and zsh that look up commands and options. They return results in the variable REPLY. */
-import type { KnownCommand, KnownOption, Values, CommandTree } from './command-tree.ts';
+import type { CommandTree, KnownCommand, KnownOption, Values } from './command-tree.ts';
 
 /**
  * A PATH is a subcommand such as "lease grant". `_lockstep_place PATH` succeeds if it exists, and `_lockstep_runs PATH` if

@@ -1,5 +1,5 @@
-import { tables } from './tables.ts';
 import type { CommandTree } from './command-tree.ts';
+import { tables } from './tables.ts';
 
 /** The script can be sourced, or saved as `_lockstep` in a directory of fpath. */
 export function zshCompletion(vocabulary: CommandTree): string {

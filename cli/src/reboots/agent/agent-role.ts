@@ -1,5 +1,5 @@
 import type { AgentRole } from '@lockstep/reboot-coordinator/internal';
-import { printableText, shellWord, defineCommand, withClient } from '../../framework/index.ts';
+import { defineCommand, printableText, shellWord, withClient } from '../../framework/index.ts';
 
 export const agentRole = defineCommand({
   usage: 'agent-role <host>',

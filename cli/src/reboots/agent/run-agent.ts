@@ -14,8 +14,6 @@ import {
   Messenger,
   storeKeyCheck,
 } from '@lockstep/reboot-coordinator/node';
-import { pathsBelow } from '../../setup/paths.ts';
-import { serveLiveness } from '../../framework/liveness.ts';
 import {
   type Answer,
   type Context,
@@ -27,7 +25,9 @@ import {
   warn,
   withClient,
 } from '../../framework/index.ts';
+import { serveLiveness } from '../../framework/liveness.ts';
 import { onReload } from '../../framework/on-reload.ts';
+import { pathsBelow } from '../../setup/paths.ts';
 import { SystemdNotifications } from '../../systemd/notifications.ts';
 import { closeWithoutStore } from '../close-without-store.ts';
 import { deduplicateLog } from '../deduplicate-log.ts';

@@ -1,9 +1,9 @@
 import {
+  defineCommand,
   group,
   type OptionsOf,
   readFileArgument,
   UsageError,
-  defineCommand,
   waitTime,
 } from '../../framework/index.ts';
 import type { FleetLockTarget } from './fleetlock-call.ts';

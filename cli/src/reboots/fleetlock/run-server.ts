@@ -7,7 +7,6 @@ import {
   type RebootServerOptions,
   type RebootServerTls,
 } from '@lockstep/reboot-coordinator/internal/node';
-import { serveLiveness } from '../../framework/liveness.ts';
 import {
   type Context,
   exitCodes,
@@ -18,6 +17,7 @@ import {
   warn,
   withClient,
 } from '../../framework/index.ts';
+import { serveLiveness } from '../../framework/liveness.ts';
 import { onReload } from '../../framework/on-reload.ts';
 import { SystemdNotifications } from '../../systemd/notifications.ts';
 import { closeWithoutStore } from '../close-without-store.ts';

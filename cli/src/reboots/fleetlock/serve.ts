@@ -1,11 +1,11 @@
 import type { RebootServerTls } from '@lockstep/reboot-coordinator/internal/node';
 import {
+  defineCommand,
   durationMs,
   type OptionsOf,
   readFileArgument,
   repeated,
   UsageError,
-  defineCommand,
 } from '../../framework/index.ts';
 
 const serveOptions = {

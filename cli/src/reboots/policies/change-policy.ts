@@ -18,8 +18,8 @@ import {
 } from '../../framework/index.ts';
 import { statsPageWarnings } from '../haproxy-setup.ts';
 import { withOperator } from '../operator.ts';
-import { fleetAnswer, fleetText, groupText, groupValue } from './policy-output.ts';
 import { confirmChange, previewLines, printUndoHint, warnIfUnconfirmed } from './policy-effects.ts';
+import { fleetAnswer, fleetText, groupText, groupValue } from './policy-output.ts';
 import type { SettingOptions } from './setting-options.ts';
 import { fleetChange, groupChange, webhooksIn } from './setting-values.ts';
 import { visibleWebhooks } from './visible-webhooks.ts';

@@ -1,5 +1,5 @@
 import { fleetRows, groupRows } from '@lockstep/reboot-coordinator/internal/description';
-import { group, printableText, repeated, defineCommand, warn } from '../../framework/index.ts';
+import { defineCommand, group, printableText, repeated, warn } from '../../framework/index.ts';
 import { withOperator } from '../operator.ts';
 import { parseForOption } from '../option-values.ts';
 import { fleetAnswer, groupsAnswer } from './policy-output.ts';

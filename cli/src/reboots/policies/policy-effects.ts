@@ -9,7 +9,7 @@ import {
 } from '@lockstep/reboot-coordinator/internal/description';
 import { showLimit } from '@lockstep/reboot-coordinator/internal/policy';
 import type { FleetPolicy, GroupPolicy, Limit } from '@lockstep/reboot-coordinator/policy';
-import { type Io, askYesNo, printableText, warn } from '../../framework/index.ts';
+import { askYesNo, type Io, printableText, warn } from '../../framework/index.ts';
 
 const holdBackMs = 5 * 60_000;
 const noDelay: PolicyOptions = { holdBackMs: 0 };

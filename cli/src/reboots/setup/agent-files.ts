@@ -1,6 +1,7 @@
 /** The settings of the agent's service, as `join` writes them. */
 import { resolve } from 'node:path';
 import { Command, CommanderError } from 'commander';
+import { addOptions, type Context, UsageError } from '../../framework/index.ts';
 import { type PlannedFile, publicMode, readIfAny, secretMode } from '../../setup/host-changes.ts';
 import type { Paths } from '../../setup/paths.ts';
 import {
@@ -12,7 +13,6 @@ import {
   splitWords,
   variablesIn,
 } from '../../setup/settings-file.ts';
-import { addOptions, type Context, UsageError } from '../../framework/index.ts';
 import { type AgentOptions, agentOptions } from '../agent/agent-options.ts';
 import { isSameStore, type Token } from './token.ts';
 
@@ -65,7 +65,11 @@ export async function planAgentFiles(
   );
   const files = [
     ...(token.ca ? [{ path: paths.agentCa, text: token.ca, mode: publicMode }] : []),
-    { path: paths.agent, text: [markerOf('reboot join'), ...lines, ''].join('\n'), mode: secretMode },
+    {
+      path: paths.agent,
+      text: [markerOf('reboot join'), ...lines, ''].join('\n'),
+      mode: secretMode,
+    },
   ];
   return {
     files,

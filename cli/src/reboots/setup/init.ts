@@ -12,13 +12,6 @@ import {
 } from '@lockstep/reboot-coordinator/internal/node';
 import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
 import { isAuthEnabled } from '../../auth/auth.ts';
-import { type StoreAccess, contextOf } from '../../setup/access.ts';
-import { adminFile } from '../../setup/admin-file.ts';
-import { HostChanges, type PlannedFile, readIfAny, secretMode } from '../../setup/host-changes.ts';
-import { type Machine, memberUnit, requireRoot, requireUnit } from '../../setup/machine.ts';
-import { isLocalMember, type LocalMember, planMember, startMember } from '../../setup/local-member.ts';
-import type { Paths } from '../../setup/paths.ts';
-import { isMarked, markerIn, markerOf, variablesIn } from '../../setup/settings-file.ts';
 import {
   type Answer,
   type Context,
@@ -26,6 +19,18 @@ import {
   UsageError,
   withClient,
 } from '../../framework/index.ts';
+import { contextOf, type StoreAccess } from '../../setup/access.ts';
+import { adminFile } from '../../setup/admin-file.ts';
+import { HostChanges, type PlannedFile, readIfAny, secretMode } from '../../setup/host-changes.ts';
+import {
+  isLocalMember,
+  type LocalMember,
+  planMember,
+  startMember,
+} from '../../setup/local-member.ts';
+import { type Machine, memberUnit, requireRoot, requireUnit } from '../../setup/machine.ts';
+import type { Paths } from '../../setup/paths.ts';
+import { isMarked, markerIn, markerOf, variablesIn } from '../../setup/settings-file.ts';
 import { haproxyLines, statsPageWarnings } from '../haproxy-setup.ts';
 import { operatorOf } from '../operator.ts';
 import { orUsageError } from '../usage-errors.ts';
@@ -200,7 +205,10 @@ function storeOf({ endpoints, tls }: Context): StoreAccess {
 }
 
 /** @throws Error if the agents' user exists, and this host has not made it. */
-async function inspect(client: Client, { earlier, options, group, machine }: InitPlan): Promise<StoreState> {
+async function inspect(
+  client: Client,
+  { earlier, options, group, machine }: InitPlan,
+): Promise<StoreState> {
   const [auth, keys] = [new Auth(client), new FleetKeys()];
   const isEnabled = await isAuthEnabled(auth);
   const users = isEnabled === false && earlier?.login === undefined ? [] : await auth.users();
@@ -230,11 +238,17 @@ function hasLostFleet({ past }: InitPlan, { groups, hasAgentsUser }: StoreState)
   return groups.length === 0 || (past.hadLogin && !hasAgentsUser);
 }
 
-function statsPagesOf({ options: { balancer } }: InitPlan, { pages }: StoreState): readonly string[] {
+function statsPagesOf(
+  { options: { balancer } }: InitPlan,
+  { pages }: StoreState,
+): readonly string[] {
   return balancer === undefined ? pages : [...new Set(balancer)];
 }
 
-function newWebhook({ options: { notify } }: InitPlan, { webhooks }: StoreState): string | undefined {
+function newWebhook(
+  { options: { notify } }: InitPlan,
+  { webhooks }: StoreState,
+): string | undefined {
   return typeof notify === 'string' && !webhooks.includes(webhookUrl(notify).href)
     ? notify
     : undefined;
@@ -343,7 +357,11 @@ interface InitResult {
   readonly statsWarnings: readonly string[];
 }
 
-function answerOf(plan: InitPlan, found: StoreState, { token, text, written, statsWarnings }: InitResult): Answer {
+function answerOf(
+  plan: InitPlan,
+  found: StoreState,
+  { token, text, written, statsWarnings }: InitResult,
+): Answer {
   const { endpoints, group, login } = token;
   const pages = statsPagesOf(plan, found);
   const isLocal = endpoints.some((one) => /^(\w+:\/\/)?(127\.|localhost\b|\[::1\])/.test(one));

@@ -19,6 +19,14 @@ import {
 } from '@lockstep/reboot-coordinator/internal/node';
 import { FleetKeys, policyDefaults } from '@lockstep/reboot-coordinator/internal/policy';
 import { LinuxHost, switchTrialsOff } from '@lockstep/reboot-coordinator/node';
+import {
+  type Answer,
+  type Context,
+  isUnanswered,
+  printableText,
+  warn,
+  withClient,
+} from '../../framework/index.ts';
 import { contextOf } from '../../setup/access.ts';
 import { HostChanges } from '../../setup/host-changes.ts';
 import {
@@ -29,14 +37,6 @@ import {
   requireRoot,
   requireUnit,
 } from '../../setup/machine.ts';
-import {
-  type Answer,
-  type Context,
-  isUnanswered,
-  printableText,
-  warn,
-  withClient,
-} from '../../framework/index.ts';
 import { type AgentSettings, agentSettings } from '../agent/agent-settings.ts';
 import { optionWarnings } from '../agent/agent-warnings.ts';
 import { serveHealthChecks } from '../agent/run-agent.ts';

@@ -1,5 +1,5 @@
-import { readSecretOperand } from '../../setup/token-encoding.ts';
 import { type Io, UsageError } from '../../framework/index.ts';
+import { readSecretOperand } from '../../setup/token-encoding.ts';
 import { decodeToken, type Token, tokenPrefix } from './token.ts';
 
 /** Reads the operand of `join`: the token, a file, or `-`. @throws UsageError, which never quotes the operand. */

@@ -1,5 +1,5 @@
+import { defineCommand, repeated } from '../../framework/index.ts';
 import { tlsSanOption } from '../../setup/tls-san-option.ts';
-import { repeated, defineCommand } from '../../framework/index.ts';
 import { agentOptions } from '../agent/agent-options.ts';
 
 export const setupCommands = [

@@ -21,17 +21,17 @@ import {
 } from '@lockstep/reboot-coordinator/internal/description';
 import { showLimit } from '@lockstep/reboot-coordinator/internal/policy';
 import type { Labels } from '@lockstep/reboot-coordinator/policy';
-import { Screen } from '../../output/screen.ts';
 import {
   type Answer,
   type Context,
-  coloursOf,
+  colorsOf,
   exitCodes,
   printableText,
   show,
   type Table,
   untilStopped,
 } from '../../framework/index.ts';
+import { Screen } from '../../output/screen.ts';
 import { hostsWith } from '../labels.ts';
 import { operatorOf, withOperator } from '../operator.ts';
 import { statusLines } from './status-lines.ts';
@@ -130,10 +130,10 @@ function linesOf({ io }: Context, status: FleetStatus, shown: StatusFilter): str
     const group = status.groups.find(({ name }) => name === host.group);
     return hostLines(host, status.at, group?.timeZone).map(printableText);
   }
-  const colours = coloursOf(io);
+  const colors = colorsOf(io);
   const isShort = shown.group === undefined && shown.labels === undefined;
   const max = isShort ? shownMax : Number.POSITIVE_INFINITY;
-  return statusLines(filterStatus(status, shown), { colours, shownMax: max });
+  return statusLines(filterStatus(status, shown), { colors, shownMax: max });
 }
 
 interface OneHost {

@@ -21,7 +21,7 @@ function linesOf(hosts: readonly string[], others: Readonly<Record<string, unkno
   for (const [key, value] of Object.entries({ ...policy, ...records, ...others })) {
     fleet.apply(key, JSON.stringify(value), 1);
   }
-  return statusLines(statusOf(fleet, { now }), { colours: pc.createColors(false), shownMax: 10 });
+  return statusLines(statusOf(fleet, { now }), { colors: pc.createColors(false), shownMax: 10 });
 }
 
 test('a group that waits for its window names the command that opens it', () => {
@@ -43,7 +43,7 @@ test('only hosts that wait for the reason of their group refer to it', () => {
   );
 });
 
-test("a host that failed, or that waits with a failing check, has the reason in its line", () => {
+test('a host that failed, or that waits with a failing check, has the reason in its line', () => {
   const host = { group: 'web', via: 'fleetlock', since: now };
   const failure = { at: now, reason: 'it runs v1 instead of v2' };
   const request = { at: now, reason: 'kernel', isAsking: true };

@@ -28,10 +28,10 @@ import {
   problemText,
   showLimit,
 } from '@lockstep/reboot-coordinator/internal/policy';
-import { type Colours, pluralize, printableText } from '../../framework/index.ts';
+import { type Colors, pluralize, printableText } from '../../framework/index.ts';
 
 export interface StatusView {
-  readonly colours: Colours;
+  readonly colors: Colors;
   /** The maximum number of waiting hosts, and of hosts that are down, to show for each group. */
   readonly shownMax: number;
 }
@@ -55,7 +55,7 @@ const countedProblems: readonly (readonly [HostProblem['kind'], words: string])[
   ['no-checks', 'with no checks'],
 ];
 
-function fleetLines(status: FleetStatus, { colours }: StatusView): string[] {
+function fleetLines(status: FleetStatus, { colors }: StatusView): string[] {
   const {
     policy,
     hosts,
@@ -76,15 +76,15 @@ function fleetLines(status: FleetStatus, { colours }: StatusView): string[] {
     pluralize(groups.length, 'group'),
     `${holding} holding a slot`,
     `${waiting} waiting`,
-    ...(down === 0 ? [] : [colours.red(`${down} down`)]),
+    ...(down === 0 ? [] : [colors.red(`${down} down`)]),
     ...countedProblems.flatMap(([kind, words]) => {
       const count = hostsWith(kind);
-      return count === 0 ? [] : [colours.yellow(`${count} ${words}`)];
+      return count === 0 ? [] : [colors.yellow(`${count} ${words}`)];
     }),
     ...(policy.limit === undefined ? [] : [`limit ${showLimit(policy.limit)}`]),
     ...(policy.zoneLimit === undefined ? [] : [`${showLimit(policy.zoneLimit)} per zone`]),
   ];
-  const lines = [`${colours.bold('the fleet')}: ${parts.join(', ')}`];
+  const lines = [`${colors.bold('the fleet')}: ${parts.join(', ')}`];
   if (groups.length === 0) {
     lines.push('  no groups are declared; to set up a fleet, run: lockstep reboot init');
   }
@@ -97,8 +97,8 @@ function fleetLines(status: FleetStatus, { colours }: StatusView): string[] {
   const notes = [...undelivered, ...inEffect.map(({ message }) => message), ...warnings];
   return [
     ...lines,
-    ...waitReasonLines(blocks, hosts, at, colours),
-    ...notes.map((note) => colours.yellow(printableText(`  ${note}`))),
+    ...waitReasonLines(blocks, hosts, at, colors),
+    ...notes.map((note) => colors.yellow(printableText(`  ${note}`))),
     ...versionBlocks
       .filter(isDormant)
       .map(({ message }) => printableText(`  no action needed: ${message}`)),
@@ -111,7 +111,7 @@ function groupLines(
   hosts: readonly HostStatus[],
   view: StatusView,
 ): string[] {
-  const { colours, shownMax } = view;
+  const { colors, shownMax } = view;
   const { at } = status;
   const holders = hosts.filter(({ grant }) => grant !== undefined);
   const notUp = group.taken > group.slots ? group.taken - holders.length : 0;
@@ -120,18 +120,17 @@ function groupLines(
     pluralize(group.hosts, 'host'),
     // A separate line describes the closed window.
     group.opening?.isOpen === false ? 'closed' : openingText(group, at),
-    ...(group.isBreakerOpen ? [colours.red('halted')] : []),
+    ...(group.isBreakerOpen ? [colors.red('halted')] : []),
     ...(firstOf(group.problems, 'stands-still')?.needsPerson
-      ? [colours.red('needs attention')]
+      ? [colors.red('needs attention')]
       : []),
-    ...(group.paused === undefined ? [] : [colours.yellow('paused')]),
+    ...(group.paused === undefined ? [] : [colors.yellow('paused')]),
   ];
-  const lines = [`${colours.bold(printableText(group.name))}: ${parts.join(', ')}`];
-  if (group.heldBack !== undefined)
-    lines.push(colours.yellow(printableText(`  ${group.heldBack}`)));
+  const lines = [`${colors.bold(printableText(group.name))}: ${parts.join(', ')}`];
+  if (group.heldBack !== undefined) lines.push(colors.yellow(printableText(`  ${group.heldBack}`)));
   const unseen = firstOf(group.problems, 'unseen-balancer');
   if (unseen !== undefined) lines.push(printableText(`  ${problemText(unseen)}`));
-  lines.push(...waitReasonLines(group.blocks, hosts, at, colours));
+  lines.push(...waitReasonLines(group.blocks, hosts, at, colors));
   lines.push(...alignColumns(holders.map((host) => holderCells(host, at))));
   const waiting = hosts.filter(({ state }) => state === 'waiting');
   if (waiting.length > 0 && group.blocks.some(({ kind }) => kind === 'window_closed')) {
@@ -168,7 +167,7 @@ function groupLines(
         const notes = [downText(host, at), cureText(host)].filter((text) => text !== '');
         return ['down', hostName(host), notes.join('; ')];
       }),
-      colours.red,
+      colors.red,
     ),
   );
   if (down.length > shownDown.length) {
@@ -190,7 +189,7 @@ function refusedLines(
   { at }: FleetStatus,
   group: GroupStatus,
   hosts: readonly HostStatus[],
-  { colours, shownMax }: StatusView,
+  { colors, shownMax }: StatusView,
 ): string[] {
   const refused = hosts.filter(({ problems }) => firstOf(problems, 'clone', 'refused'));
   const rows = refused
@@ -198,7 +197,7 @@ function refusedLines(
     .flatMap((host) => refusalTexts(host, at).map((text) => ['refused', hostName(host), text]));
   const rest = refused.length - shownMax;
   return [
-    ...alignColumns(rows, colours.yellow),
+    ...alignColumns(rows, colors.yellow),
     ...(rest > 0 ? [`  and ${rest} more with rejected agents: ${showMoreHint(group)}`] : []),
   ];
 }
@@ -229,7 +228,9 @@ function idleLines(
   const what = held.length > shown.length ? 'with no reboot request' : 'with no reboot needed';
   return [
     ...alignColumns(rows),
-    ...(rest === 0 ? [] : [`  ${rest} ${held.length === 0 ? '' : 'more '}${what}: ${showMoreHint(group)}`]),
+    ...(rest === 0
+      ? []
+      : [`  ${rest} ${held.length === 0 ? '' : 'more '}${what}: ${showMoreHint(group)}`]),
   ];
 }
 
@@ -237,7 +238,7 @@ function waitReasonLines(
   blocks: FleetStatus['blocks'],
   hosts: readonly HostStatus[],
   at: number,
-  { yellow }: Colours,
+  { yellow }: Colors,
 ): string[] {
   return blocks.map((block) => yellow(printableText(`  ${blockText(block, hosts, at)}`)));
 }
@@ -260,7 +261,7 @@ function holderCells(host: HostStatus, at: number): string[] {
 /** Indents rows, and pads all columns except the last. */
 function alignColumns(
   rows: readonly (readonly string[])[],
-  colourFirst: (text: string) => string = (text) => text,
+  colorFirst: (text: string) => string = (text) => text,
 ): string[] {
   const cells = rows.map((row) => row.map(printableText));
   const widths: number[] = [];
@@ -272,6 +273,6 @@ function alignColumns(
       at === row.length - 1 ? cell : cell.padEnd(widths[at] ?? 0),
     );
     const [first = '', ...rest] = padded;
-    return `  ${[colourFirst(first), ...rest].join('  ')}`.trimEnd();
+    return `  ${[colorFirst(first), ...rest].join('  ')}`.trimEnd();
   });
 }

@@ -1,4 +1,4 @@
-import { repeated, UsageError, defineCommand } from '../../framework/index.ts';
+import { defineCommand, repeated, UsageError } from '../../framework/index.ts';
 import { once } from '../option-values.ts';
 
 export const statusCommands = [

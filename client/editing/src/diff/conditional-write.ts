@@ -10,7 +10,7 @@ import {
 import { describedFolder, historyOf } from '@lockstep/client/internal';
 import { arrayFromBytes, type ByteString, bytesFromArray } from '@lockstep/client/protocol';
 import { bytesOfText } from '../bytes.ts';
-import { shortList, printable } from '../printable.ts';
+import { printable, shortList } from '../printable.ts';
 import { type Change, type Plan, recordFilterFor, scanAll, writeOf } from './diff.ts';
 import { batchesOf, guardedBytesMax, isLarge, sizeOf } from './transactions.ts';
 
@@ -130,7 +130,9 @@ export class GuardedWrite {
     const own = changes
       .toSorted((one, other) => Number(one.type === 'add') - Number(other.type === 'add'))
       .map(({ key }) => bytesFromArray(key));
-    let capacity = large ? conditionBytesMax : guardedBytesMax(this.#plan.capacity) - sizeOf(changes);
+    let capacity = large
+      ? conditionBytesMax
+      : guardedBytesMax(this.#plan.capacity) - sizeOf(changes);
     for (const [at, key] of [...own, ...this.#plan.kept.keys()].entries()) {
       // The size of the changes includes their own conditions.
       const bytes = large || at >= own.length ? key.length : 0;

@@ -96,7 +96,11 @@ export async function copyComparison(client: Client, request: CopyRequest): Prom
 }
 
 /** Returns the content of the target after a copy. */
-function contentAfterCopy(origin: Folder, now: Folder, { to, exact, deletes }: CopyRequest): Content {
+function contentAfterCopy(
+  origin: Folder,
+  now: Folder,
+  { to, exact, deletes }: CopyRequest,
+): Content {
   if (exact) {
     const name = to.slice(now.prefix.length);
     const renamed = [...origin.entries.values()].map((one) => ({ ...one, name, path: [name] }));

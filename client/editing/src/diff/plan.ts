@@ -1,8 +1,8 @@
 import type { Client } from '@lockstep/client';
 import { historyOf } from '@lockstep/client/internal';
 import {
-  type Change,
   type Baseline,
+  type Change,
   type Comparison,
   changeOf,
   type Difference,

@@ -28,23 +28,23 @@ import {
   byName,
   type Content,
   type Entries,
+  filterEntries,
   isSameKind,
   mergeEntries,
-  filterEntries,
   reorderedSections,
   typedValue,
 } from '../entries/entries.ts';
 import { currentKey, type Folder, readEntries, settingsAmong } from '../entries/read-entries.ts';
 import { writeEntries } from '../entries/write-entries.ts';
-import { shortList, printable, printableText, textOf } from '../printable.ts';
+import { printable, printableText, shortList, textOf } from '../printable.ts';
 import {
   type Comparison,
   type Difference,
   isShapeChange,
+  joinByKey,
   keyIn,
   type Range,
   recordFilterFor,
-  joinByKey,
   type Target,
   withValues,
 } from './diff.ts';
@@ -92,7 +92,9 @@ export async function revertComparison(
   const keyOf = (name: string): Uint8Array => bytesOfText(origin.prefix + name);
   if (until === undefined) {
     target.warnOfHiddenTypes(origin, now.folder, () => true);
-    const staying = filterEntries(now.folder.entries, ({ name }) => target.hasForgotten(keyOf(name)));
+    const staying = filterEntries(now.folder.entries, ({ name }) =>
+      target.hasForgotten(keyOf(name)),
+    );
     const forms = new Map([...(staying.size > 0 ? now.folder.forms : []), ...origin.forms]);
     const entries = withKeptEntries(origin.entries, staying, now.folder.entries);
     return writeEntries(client, comparison, now.folder, { entries, forms, origin });
@@ -106,7 +108,10 @@ export async function revertComparison(
     await keysOfOthers(client, request),
   );
   const schemas = await schemasToUndo(client, request, revision);
-  if (undone.size + schemas.size + reorderedSections(origin.entries, after.folder.entries).length === 0)
+  if (
+    undone.size + schemas.size + reorderedSections(origin.entries, after.folder.entries).length ===
+    0
+  )
     throw new Error(
       'that change did not affect these keys; list their revisions with "lockstep history KEY"',
     );

@@ -12,13 +12,22 @@ import { limitsOf } from '@lockstep/client/internal';
 import { bytesFromArray, limits, schemaKeyStart } from '@lockstep/client/protocol';
 import { ShapeSteps } from '../entries/shape-steps.ts';
 import { printable } from '../printable.ts';
-import { type Change, type Difference, isShapeChange, type Plan, type RequestLimits } from './diff.ts';
+import {
+  type Change,
+  type Difference,
+  isShapeChange,
+  type Plan,
+  type RequestLimits,
+} from './diff.ts';
 
 /**
  * For a server that doesn't report its limits. It may be a gateway, which adds operations of its
  * own.
  */
-const defaultLimits: RequestLimits = { requestBytesMax: limits.requestBytesMax, txnOperationsMax: 120 };
+const defaultLimits: RequestLimits = {
+  requestBytesMax: limits.requestBytesMax,
+  txnOperationsMax: 120,
+};
 /** The conditions of a large transaction may take six times their size in a request. */
 const largeBytesMax = limits.frameBytesMax - 256 * 1024;
 
@@ -78,11 +87,13 @@ export async function transactionsFor(
   const fitsLarge =
     changes.length <= limits.largeTxnWritesMax &&
     changes.reduce((sum, { wireBytes }) => sum + wireBytes, 0) <= largeBytesMax;
-  if (fitsLarge && (await accepts({ success, large: true }))) return { transactions: [ranked], capacity };
+  if (fitsLarge && (await accepts({ success, large: true })))
+    return { transactions: [ranked], capacity };
   const reads = ranked
     .slice(1, limits.txnOperationsMax)
     .map(({ key }) => op.get(key, { keysOnly: true }));
-  if (capacity === defaultLimits && (await accepts({ success: [...success, ...reads] }))) capacity = limits;
+  if (capacity === defaultLimits && (await accepts({ success: [...success, ...reads] })))
+    capacity = limits;
   return { transactions: batchesOf(ranked, capacity, shapeDiffs), capacity };
 }
 
@@ -110,11 +121,7 @@ interface DryRun {
  * Sends operations under a false condition. The store still checks the operation count and
  * permissions.
  */
-async function dryRun(
-  client: Client,
-  key: Uint8Array | string,
-  request: DryRun,
-): Promise<void> {
+async function dryRun(client: Client, key: Uint8Array | string, request: DryRun): Promise<void> {
   await client.txn({ compare: [compare.version(key, '<', 0)], ...request });
 }
 

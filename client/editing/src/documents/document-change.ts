@@ -23,9 +23,9 @@ import {
   type Entries,
   type Entry,
   type FileStyle,
+  filterEntries,
   isSameKind,
   mergeEntries,
-  filterEntries,
   reorderedSections,
   sectionsOf,
   typedValue,
@@ -168,7 +168,11 @@ function isReshaped({ content, format }: Import, now: Folder, imported: Entries)
   return reorderedSections(now.entries, imported).length > 0;
 }
 
-function formAfter({ content, format, deletes }: Import, now: Folder, reshapes: boolean): FileStyle {
+function formAfter(
+  { content, format, deletes }: Import,
+  now: Folder,
+  reshapes: boolean,
+): FileStyle {
   const own = now.forms.get('');
   const old = own?.plainNames ?? [];
   const others = deletes ? [] : withoutNamesOf(content.value, old);

@@ -65,7 +65,8 @@ export class DocumentFile {
       now,
       ({ name }) => ages.get(name) ?? 0,
     );
-    const renamed = this.#format === 'env' ? findUpcasedName(change.imported, now.entries) : undefined;
+    const renamed =
+      this.#format === 'env' ? findUpcasedName(change.imported, now.entries) : undefined;
     if (renamed !== undefined)
       throw new Error(
         printableText(

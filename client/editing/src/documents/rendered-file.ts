@@ -141,7 +141,8 @@ function lastGoodPair(
   const value = lastGood?.(written);
   if (value === undefined) return undefined;
   // The existing file may have been written by someone else.
-  if (format === 'env' && !(isVariable(written) && quoteEnvValue(value) !== undefined)) return undefined;
+  if (format === 'env' && !(isVariable(written) && quoteEnvValue(value) !== undefined))
+    return undefined;
   return { key, order: bytesOfText(name), name: written, value, createRevision };
 }
 

@@ -65,7 +65,9 @@ function isNumberInGo(text: string): boolean {
 
 function textNode(text: string): Scalar {
   const needsQuotes =
-    text.search(unsafe) >= 0 || isNumberInGo(text) || ambiguousStrings.some((pattern) => pattern.test(text));
+    text.search(unsafe) >= 0 ||
+    isNumberInGo(text) ||
+    ambiguousStrings.some((pattern) => pattern.test(text));
   return needsQuotes ? rawScalar(yamlString(text)) : new Scalar(text);
 }
 

@@ -1,12 +1,12 @@
 import { type Client, DeniedError } from '@lockstep/client';
 import {
-  hiddenTypesRemedy,
   type DocumentValue,
   describedBy,
   describedFolder,
   documentOf,
   emptyShape,
   foldersAbove,
+  hiddenTypesRemedy,
   isAlwaysText,
   outerShape,
   recordFilter,

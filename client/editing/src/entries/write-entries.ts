@@ -5,13 +5,13 @@
 
 import type { Client } from '@lockstep/client';
 import {
-  hiddenTypesRemedy,
   deniedAmong,
   describedBy,
   describedFolder,
   emptyShape,
   foldersAbove,
   grantCommand,
+  hiddenTypesRemedy,
   isAlwaysText,
   isSame,
   jsonKind,
@@ -47,7 +47,7 @@ import {
   sectionsOf,
   typedValue,
 } from './entries.ts';
-import { splitPath, leavesOf, treeOf } from './leaves.ts';
+import { leavesOf, splitPath, treeOf } from './leaves.ts';
 import type { Folder } from './read-entries.ts';
 import { typeChangesOf } from './type-changes.ts';
 
@@ -73,7 +73,8 @@ export async function writeEntries<Pair extends TargetPair>(
   // If the user selects a shape key explicitly, treat it as raw bytes.
   if (describedFolder(startOf(now.range)) !== undefined) return ofValues;
   refuseClashes(now, wanted);
-  if (now.entries.size === 0 && wanted.entries.size > 0) await refuseNameInUse(client, ofValues, now);
+  if (now.entries.size === 0 && wanted.entries.size > 0)
+    await refuseNameInUse(client, ofValues, now);
   const shapes = await shapesFor(client, now, wanted);
   if (shapes.has(now.prefix) && 'key' in now.range) await refuseUnwritable(client, now, now.prefix);
   const comparison: Comparison<Pair> = {
@@ -235,7 +236,11 @@ function withKinds(entries: Entries, pinned: ReadonlySet<Entry>): Entries {
 /**
  * Returns the items that a shape assigns a different kind. @param lead the prefix of their names.
  */
-function mistypedLeaves<Item extends Leaf>(shape: Shape, lead: string, items: Iterable<Item>): Item[] {
+function mistypedLeaves<Item extends Leaf>(
+  shape: Shape,
+  lead: string,
+  items: Iterable<Item>,
+): Item[] {
   const kinds = kindsIn(shape);
   return [...items].filter(({ name, kind }) => !isSameKind(kinds.get(lead + name) ?? kind, kind));
 }
@@ -302,7 +307,12 @@ function shapesWithin(now: Folder, wanted: Content, mustOverride: boolean): Shap
 }
 
 /** Updates an enclosing shape with the desired entries. Returns undefined if it needs no change. */
-function spliceShape(folder: string, shape: Shape, now: Folder, wanted: DesiredContent): Shape | undefined {
+function spliceShape(
+  folder: string,
+  shape: Shape,
+  now: Folder,
+  wanted: DesiredContent,
+): Shape | undefined {
   const isPart =
     leavesOf(shape.names).some(({ name }) => isIn(now.range, folder + name)) ||
     namesBeforeOrigin(folder, now, wanted) !== undefined ||
@@ -310,7 +320,8 @@ function spliceShape(folder: string, shape: Shape, now: Folder, wanted: DesiredC
   if (!isPart) return undefined;
   const leaves = withRange(folder, shape, now, wanted);
   // Avoid needless shape writes, which would make edits to different sections conflict.
-  if (wanted.forms.has('') && now.entries.size > 0 && matchesLeaves(shape, leaves)) return undefined;
+  if (wanted.forms.has('') && now.entries.size > 0 && matchesLeaves(shape, leaves))
+    return undefined;
   const added = (wanted.forms.get('') ?? wanted.origin?.form)?.plainNames ?? [];
   return {
     ...shape,
@@ -357,7 +368,12 @@ function withRange(folder: string, shape: Shape, now: Folder, wanted: DesiredCon
 }
 
 /** Returns where the range begins among the leaves of a shape. A new range follows its origin. */
-function rangeStartIndex(leaves: readonly Leaf[], folder: string, now: Folder, wanted: DesiredContent): number {
+function rangeStartIndex(
+  leaves: readonly Leaf[],
+  folder: string,
+  now: Folder,
+  wanted: DesiredContent,
+): number {
   const present = leaves.findIndex(({ name }) => isIn(now.range, folder + name));
   const before = now.entries.size === 0 ? namesBeforeOrigin(folder, now, wanted) : undefined;
   if (before === undefined) return present < 0 ? leaves.length : present;

@@ -1,5 +1,13 @@
 import { CronSchedule } from './cron-schedule.ts';
-import type { ScheduleChange, DueRun, JobPlan, MissedTimes, MissedRuns, ClockReading, Wait } from './job-plan.ts';
+import type {
+  ClockReading,
+  DueRun,
+  JobPlan,
+  MissedRuns,
+  MissedTimes,
+  ScheduleChange,
+  Wait,
+} from './job-plan.ts';
 import { type JobRecord, wasBusyAt } from './job-record.ts';
 import { missedMax } from './job-results.ts';
 

@@ -92,7 +92,9 @@ export class JobFeed {
   async #readPermitted(call: CallOptions): Promise<ReadResult> {
     const [recordKey, pauseKey, requestKeys, claimKeys] = this.#ranges;
     const read = (range: Selector, lack: string): Promise<ReadResult['results'][number]> =>
-      this.#client.range(range, call).catch((error) => void this.#reportOnce(lack, catchDenied(error)));
+      this.#client
+        .range(range, call)
+        .catch((error) => void this.#reportOnce(lack, catchDenied(error)));
     const record = await this.#client.range(recordKey, call);
     const others = [
       read(pauseKey, 'cannot be paused'),

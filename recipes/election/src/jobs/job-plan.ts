@@ -50,7 +50,11 @@ export interface JobPlan {
    * Returns the scheduled times up to `untilMs` that are skipped because of a pause or restore, if
    * any.
    */
-  skipUntil(record: JobRecord, untilMs: number, why: 'paused' | 'restored'): MissedTimes | undefined;
+  skipUntil(
+    record: JobRecord,
+    untilMs: number,
+    why: 'paused' | 'restored',
+  ): MissedTimes | undefined;
   /** Returns the time of a run that was requested. The later runs remain as scheduled. */
   requested(record: JobRecord, now: ClockReading): DueRun | Wait;
 }

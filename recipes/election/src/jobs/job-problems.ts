@@ -114,7 +114,10 @@ function noProcessProblem({ leader, schedule }: JobFacts): JobProblem | undefine
   return { kind: 'no-process', summary: 'has no process', detail, since: undefined };
 }
 
-function clockProblem({ nextAt, lastRun, schedule }: JobFacts, nowMs: number): JobProblem | undefined {
+function clockProblem(
+  { nextAt, lastRun, schedule }: JobFacts,
+  nowMs: number,
+): JobProblem | undefined {
   const summary = 'is ahead of schedule';
   if (schedule?.kind === 'command' && lastRun && +lastRun.startedAt > nowMs + toleranceMs) {
     const detail = `run ${lastRun.number} has a start time in the future (${lastRun.startedAt.toISOString()}); check the clocks on its host and on this machine`;

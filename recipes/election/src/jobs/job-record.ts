@@ -127,7 +127,10 @@ export function nextRunOf(
   return { ...start, number, attempt: 1, stops: 0, lastStartedAt: last?.startedAt };
 }
 
-export function resultOf({ lastStartedAt: _, stops: __, ...run }: Attempt, end: AttemptEnd): Result {
+export function resultOf(
+  { lastStartedAt: _, stops: __, ...run }: Attempt,
+  end: AttemptEnd,
+): Result {
   return { ...run, ...end };
 }
 
@@ -165,7 +168,12 @@ export function withOverlap(
 }
 
 /** Ends an attempt. Until the run ends, its result is its last failure, if it has one. */
-export function withRetry(record: JobRecord, run: Attempt, end: AttemptEnd, retryAt: number): JobRecord {
+export function withRetry(
+  record: JobRecord,
+  run: Attempt,
+  end: AttemptEnd,
+  retryAt: number,
+): JobRecord {
   const { results } = record;
   const isNews =
     end.state === 'failed' || !results.some((one) => isRun(one) && one.number === run.number);

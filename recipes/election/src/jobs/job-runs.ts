@@ -10,7 +10,7 @@ import { type LeaseHold, LinkedController, stoppingOf } from '@lockstep/client/i
 import { detectLoss, isStopReason, Refusals, whenAborted } from '@lockstep/locks/internal';
 import { MissedRunError, OverdueRunError } from '../errors.ts';
 import type { Term } from '../term.ts';
-import { type TaskOutcome, callTask } from './call-task.ts';
+import { callTask, type TaskOutcome } from './call-task.ts';
 import { claimsPrefixOf } from './job-claim.ts';
 import { JobFeed, type JobKeys } from './job-feed.ts';
 import { watchForOverlap } from './job-overlap.ts';
@@ -267,7 +267,10 @@ export class JobRuns {
     };
     this.#memory.call = { kind: 'running' };
     const over = new AbortController();
-    const forget = whenAborted(this.#term.lost, () => void this.#watchDeposedTask(run, over.signal));
+    const forget = whenAborted(
+      this.#term.lost,
+      () => void this.#watchDeposedTask(run, over.signal),
+    );
     const forgetStop = whenAborted(
       this.#halt.signal,
       () => void this.#recordStop(run, over.signal),

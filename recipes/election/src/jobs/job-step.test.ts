@@ -23,7 +23,12 @@ const run: Attempt = {
   host: 'a',
 };
 const succeeded: AttemptEnd = { state: 'succeeded', endedAt: 70_000, wasStopped: true };
-const failed: AttemptEnd = { state: 'failed', endedAt: 70_000, error: 'no mail', cause: 'no route' };
+const failed: AttemptEnd = {
+  state: 'failed',
+  endedAt: 70_000,
+  error: 'no mail',
+  cause: 'no route',
+};
 const record: JobRecord = {
   ...jobRecordIn(undefined),
   progress: { kind: 'cron', schedule: schedule.text, until: 60_000 },

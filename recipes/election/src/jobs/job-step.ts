@@ -1,5 +1,5 @@
 /** What the leader of a job does next. */
-import type { DueRun, JobPlan, MissedTimes, ClockReading, Wait } from './job-plan.ts';
+import type { ClockReading, DueRun, JobPlan, MissedTimes, Wait } from './job-plan.ts';
 import {
   type Attempt,
   type AttemptEnd,
@@ -191,7 +191,11 @@ function restoreStep({ record, rules, clusterId }: JobView, restoredAt: number):
   return { kind: 'pass restore', record: { ...passed, clusterId } };
 }
 
-function runningStep({ record, rules, token, call }: JobView, phase: RunningPhase, now: ClockReading): Step {
+function runningStep(
+  { record, rules, token, call }: JobView,
+  phase: RunningPhase,
+  now: ClockReading,
+): Step {
   const { run } = phase;
   if (phase.token === token && call.kind === 'none') return { kind: 'call', run };
   if (!hasRetry(run, rules)) return giveUp(record, run, interrupted);
@@ -234,7 +238,11 @@ function pauseStep(view: JobView, now: ClockReading): Step | undefined {
 }
 
 /** Returns the runs that had already been missed as of `wallMs`. */
-function missedBy({ record, rules }: JobView, wallMs: number, now: ClockReading): MissedTimes | undefined {
+function missedBy(
+  { record, rules }: JobView,
+  wallMs: number,
+  now: ClockReading,
+): MissedTimes | undefined {
   const next = rules.plan.next(record, rewindTo(now, wallMs));
   return next.kind === 'missed' ? next : undefined;
 }
@@ -293,7 +301,12 @@ interface StartedAttempt {
   readonly record: JobRecord;
 }
 
-function firstAttempt(view: JobView, due: DueRun, now: ClockReading, isRequested: boolean): StartedAttempt {
+function firstAttempt(
+  view: JobView,
+  due: DueRun,
+  now: ClockReading,
+  isRequested: boolean,
+): StartedAttempt {
   const { record, rules } = view;
   const { scheduledAt, progress } = due;
   const start = { scheduledAt, startedAt: now.wallMs, isRequested, host: rules.host };

@@ -1,4 +1,12 @@
-import type { ScheduleChange, DueRun, JobPlan, MissedTimes, MissedRuns, ClockReading, Wait } from './job-plan.ts';
+import type {
+  ClockReading,
+  DueRun,
+  JobPlan,
+  MissedRuns,
+  MissedTimes,
+  ScheduleChange,
+  Wait,
+} from './job-plan.ts';
 import { type JobRecord, type PeriodProgress, wasBusyAt } from './job-record.ts';
 import { missedMax } from './job-results.ts';
 
@@ -18,7 +26,10 @@ export class PeriodPlan implements JobPlan {
     this.#options = options;
   }
 
-  next(record: JobRecord, { wallMs, sinceStartMs }: ClockReading): Wait | DueRun | MissedTimes | ScheduleChange {
+  next(
+    record: JobRecord,
+    { wallMs, sinceStartMs }: ClockReading,
+  ): Wait | DueRun | MissedTimes | ScheduleChange {
     const { everyMs, missed } = this.#options;
     const { progress, phase } = record;
     const due: DueRun = { kind: 'due', scheduledAt: wallMs, progress: this.#from(wallMs) };

@@ -94,7 +94,7 @@ export class JobLedger {
 
   /** Checks all times until this one. Returns how often each result has occurred. */
   verify(until: number): Readonly<Record<string, number>> {
-    const free = this.calls.filter((call) => this.#isFreeStop(call) === 'certainly');
+    const free = this.calls.filter((call) => this.#earnsFreeRetry(call) === 'certainly');
     const counts = {
       succeeded: 0,
       failed: 0,
@@ -124,7 +124,7 @@ export class JobLedger {
 
   #checkCalls(calls: readonly TaskCall[], what: string): void {
     for (const [at, { attempt, beganAt, end, host }] of calls.entries()) {
-      const free = calls.slice(0, at).filter((call) => this.#isFreeStop(call) !== 'no').length;
+      const free = calls.slice(0, at).filter((call) => this.#earnsFreeRetry(call) !== 'no').length;
       assert.ok(attempt - free <= 1 + this.retries, `too many attempts for ${what}`);
       const isLate = host.isPresent && beganAt > (host.stoppedAt ?? Infinity);
       assert.ok(!isLate, `a stopping process has started ${what}`);
@@ -155,7 +155,7 @@ export class JobLedger {
     // Earlier versions count every attempt, and forget the stops.
     const free = this.#hasOldReplica
       ? []
-      : calls.filter((call) => this.#isFreeStop(call) === 'certainly');
+      : calls.filter((call) => this.#earnsFreeRetry(call) === 'certainly');
     assert.ok(
       result.attempt - free.length > this.retries || mayBeDropped,
       `a retry is left for ${what}`,
@@ -174,7 +174,7 @@ export class JobLedger {
   }
 
   /** Returns whether a graceful shutdown has ended a call in time, so that it must use up no retry. */
-  #isFreeStop({
+  #earnsFreeRetry({
     host,
     scheduledAt,
     beganAt,

@@ -3,13 +3,17 @@
  * meantime.
  */
 import { type Compare, InvalidError } from '@lockstep/client';
-import { type SlotHolder, holdsSlot, type RegisteredHost } from '../policy/records/phases.ts';
+import { holdsSlot, type RegisteredHost, type SlotHolder } from '../policy/records/phases.ts';
 import type { Step } from '../policy/steps/step.ts';
 import type { AgentContext } from './context.ts';
 import { nextAgentStep } from './next-step.ts';
 
 /** Returns whether the host still holds the same slot, and is at the same step as `own`. */
-export function isAtStepOf(own: SlotHolder, { phase }: RegisteredHost, context: AgentContext): boolean {
+export function isAtStepOf(
+  own: SlotHolder,
+  { phase }: RegisteredHost,
+  context: AgentContext,
+): boolean {
   if (!holdsSlot(phase) || phase.slot.id !== own.phase.slot.id) return false;
   return nextAgentStep(phase, context) === nextAgentStep(own.phase, context);
 }

@@ -2,9 +2,9 @@ import { type Client, InvalidError, LockstepError, pause } from '@lockstep/clien
 import { invalid, LinkedController } from '@lockstep/client/internal';
 import { FleetKeys } from '../policy/records/keys.ts';
 import { holdsSlot, type RegisteredHost, slotOf } from '../policy/records/phases.ts';
-import { markStillDrained, markUndrained } from '../policy/steps/health.ts';
 import { recordRefusal } from '../policy/steps/duplicate-ids.ts';
-import { recordAgentStop, type HostFacts, registerHost } from '../policy/steps/registration.ts';
+import { markStillDrained, markUndrained } from '../policy/steps/health.ts';
+import { type HostFacts, recordAgentStop, registerHost } from '../policy/steps/registration.ts';
 import type { Step } from '../policy/steps/step.ts';
 import { HostRefusedError, retryErrorText } from '../store/errors.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
@@ -13,14 +13,14 @@ import { type AgentContext, isUnderRepair, policyOf } from './context.ts';
 import { HealthMonitor } from './health-monitor.ts';
 import type { MachineFacts } from './host.ts';
 import { claimIdentity, type Identity } from './identity.ts';
-import { type AgentOptions, type AgentSettings, agentSettings } from './options.ts';
 import { clearFulfilledRequest, manualRebootOf } from './manual-reboot.ts';
-import { StoreOutage } from './store-outage.ts';
+import { type AgentOptions, type AgentSettings, agentSettings } from './options.ts';
 import { OwnRecord } from './own-record.ts';
-import { UpdatePoller } from './update-poller.ts';
 import { RetryPause } from './retry-pause.ts';
 import { runStep } from './steps.ts';
+import { StoreOutage } from './store-outage.ts';
 import { undrainWhenReady } from './undrain.ts';
+import { UpdatePoller } from './update-poller.ts';
 
 const retryMs = 2_000;
 
@@ -161,7 +161,9 @@ export class Agent {
     } finally {
       over.abort();
       if (signal.aborted)
-        await this.#recordShutdown(identity, record.latest).catch((error) => this.#report(String(error)));
+        await this.#recordShutdown(identity, record.latest).catch((error) =>
+          this.#report(String(error)),
+        );
       await identity.close().finally(() => linked.unlink());
     }
   }
@@ -234,7 +236,9 @@ export class Agent {
     const { phase } = own;
     this.#retryPause.follow(phase);
     if (context.abilities.askedBy !== undefined) await policyOf(own, context).catch(ignoreInvalid);
-    await (holdsSlot(phase) ? runStep({ ...own, phase }, context) : this.#runWithoutSlot(own, context));
+    await (holdsSlot(phase)
+      ? runStep({ ...own, phase }, context)
+      : this.#runWithoutSlot(own, context));
   }
 
   /** Keeps the request and the health of a host without a slot up to date, until the next poll. */

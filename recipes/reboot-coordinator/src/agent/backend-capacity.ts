@@ -15,7 +15,10 @@ interface BackendCheck {
   readonly shortage?: string | undefined;
 }
 
-export async function readBackends(context: AgentContext, signal: AbortSignal): Promise<BackendCheck> {
+export async function readBackends(
+  context: AgentContext,
+  signal: AbortSignal,
+): Promise<BackendCheck> {
   const { settings, store, identity } = context;
   const groups = await readStatsPages(context);
   const at = store.clock.now();
@@ -30,7 +33,10 @@ export async function readBackends(context: AgentContext, signal: AbortSignal): 
 }
 
 /** Checks a host that has not started to drain. Coordinators before 1.4 grant slots regardless of backends. */
-export async function checkBeforeDrain(own: SlotHolder, context: AgentContext): Promise<BackendCheck> {
+export async function checkBeforeDrain(
+  own: SlotHolder,
+  context: AgentContext,
+): Promise<BackendCheck> {
   const first = await readBackends(context, context.until);
   if (first.report === undefined) return first;
   const earlier = await earlierSlots(own, context);

@@ -1,13 +1,13 @@
 /** A block holds back an update, not the host, so the host needs to know what to skip. */
 import { type Compare, compare } from '@lockstep/client';
 import { ifValid } from '../policy/policy-error.ts';
-import type { VersionPauseRecord } from '../policy/records/records.ts';
 import {
+  blockedPackagesOf,
   decodeVersionPause,
   isOnlyForNewKernel,
-  blockedPackagesOf,
   retestablePackages,
 } from '../policy/records/blocks-and-halts.ts';
+import type { VersionPauseRecord } from '../policy/records/records.ts';
 import { readVersionPause } from '../policy/records/stored-records.ts';
 import type { AgentContext } from './context.ts';
 import type { BlockedUpdates } from './host.ts';
@@ -25,7 +25,8 @@ export async function syncBlockedUpdates(context: AgentContext): Promise<Blocked
     if (what.kind !== 'versionPause') continue;
     // While a record cannot be read, no host gets a slot.
     const hold = ifValid(() => readVersionPause(text));
-    if (what.version !== context.version || !exemptsRunningKernel(hold)) versions.push(what.version);
+    if (what.version !== context.version || !exemptsRunningKernel(hold))
+      versions.push(what.version);
     packages.push(...blockedPackagesOf(hold?.stop));
     const own = hold?.stop?.failures?.filter(({ host }) => host === settings.id) ?? [];
     ownPackages.push(...own.flatMap(retestablePackages));

@@ -1,8 +1,8 @@
 import {
-  type SlotHolder,
   type HealthFailure,
   type RegisteredHost,
   requestOf,
+  type SlotHolder,
   slotOf,
 } from '../policy/records/phases.ts';
 import { type GroupPolicy, policyDefaults } from '../policy/records/settings.ts';
@@ -117,7 +117,10 @@ export async function isUnderRepair(id: string, { store, until }: StoreAccess): 
  * Returns the input for `markVerifying`. The canary period is the longest of all groups that use
  * this one as their canary.
  */
-export async function newBootOf(own: SlotHolder, context: AgentContext): Promise<Omit<NewBoot, 'at'>> {
+export async function newBootOf(
+  own: SlotHolder,
+  context: AgentContext,
+): Promise<Omit<NewBoot, 'at'>> {
   const { store, until, bootId, version } = context;
   const times = [...(await store.readPolicies({ signal: until })).values()]
     .filter(({ canary }) => canary === own.group)

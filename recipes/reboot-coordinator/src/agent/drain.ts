@@ -3,22 +3,28 @@
 import { compare } from '@lockstep/client';
 import { LinkedController } from '@lockstep/client/internal';
 import { durationText } from '../policy/duration-text.ts';
-import { type SlotHolder, type RegisteredHost, slotOf } from '../policy/records/phases.ts';
+import { type RegisteredHost, type SlotHolder, slotOf } from '../policy/records/phases.ts';
 import type { Order, Verdict } from '../policy/records/records.ts';
 import { manualReason } from '../policy/records/stored-host.ts';
 import { expireUnusedSlot } from '../policy/steps/deadlines.ts';
-import { markDrained, markDraining, markInstalling, markRebooting, withWait } from '../policy/steps/slots.ts';
+import {
+  markDrained,
+  markDraining,
+  markInstalling,
+  markRebooting,
+  withWait,
+} from '../policy/steps/slots.ts';
 import { memberFaultOf } from '../store/member-health.ts';
 import { advance, isAtStepOf } from './advance.ts';
+import { checkBeforeDrain, checkLastServer, watchLastServer } from './backend-capacity.ts';
+import { ifVersionAllowed, syncBlockedUpdates, wouldBootBlocked } from './blocked-updates.ts';
 import { Cancellation, notPermitted } from './cancellation.ts';
 import { type AgentContext, checksOf, hookFactsOf, policyOf } from './context.ts';
 import { type GiveUpReason, giveUp, yieldSlot } from './give-up.ts';
 import type { HookResult, OnWait } from './host.ts';
 import { pendingUpdates } from './installation.ts';
 import { manualRebootOf, whyRequestCanceled } from './manual-reboot.ts';
-import { recordPatchIssue, obstacleFor } from './update-poller.ts';
-import { checkBeforeDrain, checkLastServer, watchLastServer } from './backend-capacity.ts';
-import { syncBlockedUpdates, ifVersionAllowed, wouldBootBlocked } from './blocked-updates.ts';
+import { obstacleFor, recordPatchIssue } from './update-poller.ts';
 
 /**
  * Long enough to elect a coordinator, check its conditions and have other hosts rerun their checks.
@@ -42,7 +48,8 @@ export async function begin(own: SlotHolder, context: AgentContext): Promise<voi
   // An installation may have begun since the last poll. Most of them end before the slot expires.
   const obstacle = await obstacleFor(own, context);
   if (until.aborted) return;
-  if (obstacle !== undefined || own.unknownNeed !== undefined) await recordPatchIssue(obstacle, context);
+  if (obstacle !== undefined || own.unknownNeed !== undefined)
+    await recordPatchIssue(obstacle, context);
   if (obstacle !== undefined) {
     await record.nextChange(settings.checkEveryMs);
     return;
@@ -64,7 +71,13 @@ export async function begin(own: SlotHolder, context: AgentContext): Promise<voi
   // A service that the previous update broke must be running again after this one.
   const names = [...new Set([...services.names, ...(own.services ?? [])])];
   await advance(own, context, (host, at) =>
-    markDraining(order === undefined ? host : withoutPackages(host, order), grant, at, names, report),
+    markDraining(
+      order === undefined ? host : withoutPackages(host, order),
+      grant,
+      at,
+      names,
+      report,
+    ),
   );
 }
 
@@ -251,5 +264,7 @@ async function whyMustGoLast(
 ): Promise<string | undefined> {
   const { settings, until } = context;
   if (phase.request.isLast === true || !(await settings.host.isLast(until))) return undefined;
-  return (await manualRebootOf(id, context)) === undefined ? 'it now has to reboot last' : undefined;
+  return (await manualRebootOf(id, context)) === undefined
+    ? 'it now has to reboot last'
+    : undefined;
 }

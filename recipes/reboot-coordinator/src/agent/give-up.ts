@@ -6,7 +6,7 @@ import type { SlotHolder } from '../policy/records/phases.ts';
 import type { BackendReport, Order, Verdict } from '../policy/records/records.ts';
 import { policyDefaults } from '../policy/records/settings.ts';
 import { requestRerun } from '../policy/steps/health.ts';
-import { markFailed, returnSlot, markVerifying, returnUnusedSlot } from '../policy/steps/slots.ts';
+import { markFailed, markVerifying, returnSlot, returnUnusedSlot } from '../policy/steps/slots.ts';
 import { advance } from './advance.ts';
 import { type AgentContext, newBootOf } from './context.ts';
 import { manualRebootOf } from './manual-reboot.ts';
@@ -26,7 +26,11 @@ export interface GiveUpReason {
 }
 
 /** Undrains the host, and returns its slot. A host that is not back in service keeps the slot. */
-export async function giveUp(own: SlotHolder, what: GiveUpReason, context: AgentContext): Promise<void> {
+export async function giveUp(
+  own: SlotHolder,
+  what: GiveUpReason,
+  context: AgentContext,
+): Promise<void> {
   const { cause, reason, suspects } = what;
   const { settings, until, identity, retryPause } = context;
   const { slot, request } = own.phase;
@@ -35,7 +39,10 @@ export async function giveUp(own: SlotHolder, what: GiveUpReason, context: Agent
     // The new packages still need verifying. The host will request another slot for the reboot.
     settings.onEvent(`reboot postponed: ${reason}`);
     const boot = await newBootOf(own, context);
-    await advance(own, context, (host, at) => ({ ...markVerifying(host, { ...boot, at }), reason }));
+    await advance(own, context, (host, at) => ({
+      ...markVerifying(host, { ...boot, at }),
+      reason,
+    }));
     return;
   }
   settings.onEvent(cause === 'overdue' ? reason : `returning the slot: ${reason}`);
@@ -43,7 +50,8 @@ export async function giveUp(own: SlotHolder, what: GiveUpReason, context: Agent
   if (until.aborted) return;
   const order = await manualRebootOf(own.id, context);
   // An objection already keeps the host waiting, so only a recurring one needs a retry pause.
-  const skipsPause = cause === 'objection' && (request.gaveBack === undefined || fault !== undefined);
+  const skipsPause =
+    cause === 'objection' && (request.gaveBack === undefined || fault !== undefined);
   const pauseMs = skipsPause ? 0 : retryPause.next(order?.at);
   if (fault !== undefined || cause === 'overdue') {
     const why = cause === 'overdue' ? reason : `${reason}; then ${fault}`;
@@ -58,7 +66,9 @@ export async function giveUp(own: SlotHolder, what: GiveUpReason, context: Agent
   const back = { grant, at, reason, notBefore: at + pauseMs, isAsking: true, suspects };
   await advance(own, context, (host) => {
     const step = returnSlot(host, back);
-    return cause === 'fault' ? step : { ...step, ...requestRerun(step.host, identity.session.leaseId) };
+    return cause === 'fault'
+      ? step
+      : { ...step, ...requestRerun(step.host, identity.session.leaseId) };
   });
 }
 

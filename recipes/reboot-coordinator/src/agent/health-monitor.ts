@@ -1,13 +1,18 @@
 import { isRerunRequested } from '../policy/fleet-host.ts';
-import { holdsSlot, type HealthFailure, type RegisteredHost, healthFailureOf } from '../policy/records/phases.ts';
+import {
+  type HealthFailure,
+  healthFailureOf,
+  holdsSlot,
+  type RegisteredHost,
+} from '../policy/records/phases.ts';
 import { type GroupPolicy, policyDefaults } from '../policy/records/settings.ts';
 import { applyCanaryCheck } from '../policy/steps/canary-period.ts';
 import { recordHealth } from '../policy/steps/health.ts';
 import {
   type AgentContext,
+  checkHealth,
   checksOf,
   type HealthCheckOptions,
-  checkHealth,
   isUnderRepair,
   keepKernel,
 } from './context.ts';
@@ -71,8 +76,11 @@ export class HealthMonitor {
     this.#healthySince = found === undefined ? (this.#healthySince ?? now) : undefined;
     if (found !== undefined) {
       if (health.kind === 'unhealthy')
-        return isDecisive || hasChanged(found, health) ? writeHealth(found, context) : steadyIntervalMs;
-      if (this.#failedChecks < failedChecksMin && !('isHeld' in found && found.isHeld)) return checkEveryMs;
+        return isDecisive || hasChanged(found, health)
+          ? writeHealth(found, context)
+          : steadyIntervalMs;
+      if (this.#failedChecks < failedChecksMin && !('isHeld' in found && found.isHeld))
+        return checkEveryMs;
       const what =
         found.cause === 'check' ? 'a check is failing' : 'load balancer traffic is not confirmed';
       onEvent(`${what}, so the host counts as down: ${found.why}`);
@@ -91,7 +99,11 @@ export class HealthMonitor {
         ? 'checks are passing; the host is up'
         : 'the host has no checks, so it counts as up whenever its agent is running; add one with --check',
     );
-    return writeHealth(undefined, context, (this.#healthySince ?? now) <= this.#lastHealthyAt + gapMsMax);
+    return writeHealth(
+      undefined,
+      context,
+      (this.#healthySince ?? now) <= this.#lastHealthyAt + gapMsMax,
+    );
   }
 
   /**
@@ -104,7 +116,11 @@ export class HealthMonitor {
     context: AgentContext,
   ): ReturnType<typeof checkHealth> {
     let found = await checkHealth(options, context);
-    if (found?.cause === 'check' && !this.#isFailing && healthFailureOf(health)?.cause !== 'check') {
+    if (
+      found?.cause === 'check' &&
+      !this.#isFailing &&
+      healthFailureOf(health)?.cause !== 'check'
+    ) {
       const rotation = await context.settings.host.inRotation(context.until, true);
       if (!rotation.isGreen && rotation.isHeld)
         found = { cause: 'balancer', why: rotation.why, isHeld: true };

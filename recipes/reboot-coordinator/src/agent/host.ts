@@ -1,4 +1,8 @@
-import { type AliveRecord, reasonOrDefault, type ObstacleCause } from '../policy/records/records.ts';
+import {
+  type AliveRecord,
+  type ObstacleCause,
+  reasonOrDefault,
+} from '../policy/records/records.ts';
 import { HostRefusedError } from '../store/errors.ts';
 
 /** Whether a host needs a reboot. `unknown` never triggers one. */

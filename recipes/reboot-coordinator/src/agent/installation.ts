@@ -1,8 +1,19 @@
 /** The `installing` phase: a drained host installs its updates. */
 import { packagesMax, packagesText } from '../policy/records/packages.ts';
 import type { SlotHolder } from '../policy/records/phases.ts';
-import { markFailed, markInstalled, withoutInstalled, markVerifying } from '../policy/steps/slots.ts';
-import { type AgentContext, changeInSlot, hookFactsOf, isUnderRepair, newBootOf } from './context.ts';
+import {
+  markFailed,
+  markInstalled,
+  markVerifying,
+  withoutInstalled,
+} from '../policy/steps/slots.ts';
+import {
+  type AgentContext,
+  changeInSlot,
+  hookFactsOf,
+  isUnderRepair,
+  newBootOf,
+} from './context.ts';
 import type { PendingUpdates } from './host.ts';
 
 /**

@@ -1,7 +1,7 @@
 /** An operator's request to reboot the host, which lasts until the host has rebooted. */
 import { compare, type KeyValue, op } from '@lockstep/client';
 import { ifValid } from '../policy/policy-error.ts';
-import { type SlotHolder, holdsSlot, type RegisteredHost } from '../policy/records/phases.ts';
+import { holdsSlot, type RegisteredHost, type SlotHolder } from '../policy/records/phases.ts';
 import type { Order } from '../policy/records/records.ts';
 import { readOrder } from '../policy/records/stored-records.ts';
 import { recordText } from '../store/fleet-feed.ts';

@@ -4,7 +4,12 @@ import { decodeHost, encodeHost } from '../policy/records/stored-host.ts';
 import type { Step } from '../policy/steps/step.ts';
 import { ChangeSignal } from '../store/change-signal.ts';
 import { HostRefusedError } from '../store/errors.ts';
-import { type FleetStore, hostIn, type StoredHost, type WrittenHost } from '../store/fleet-store.ts';
+import {
+  type FleetStore,
+  hostIn,
+  type StoredHost,
+  type WrittenHost,
+} from '../store/fleet-store.ts';
 
 interface OwnRecordOptions {
   readonly id: string;

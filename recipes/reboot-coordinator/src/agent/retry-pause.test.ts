@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RetryPause } from './retry-pause.ts';
 
-test("the retry delay doubles from 5 minutes to 4 hours, and resets after an operator request", () => {
+test('the retry delay doubles from 5 minutes to 4 hours, and resets after an operator request', () => {
   const pause = new RetryPause();
   const next = (orderedAt?: number): number => pause.next(orderedAt) / 60_000;
   const minutes = Array.from({ length: 8 }, () => next());

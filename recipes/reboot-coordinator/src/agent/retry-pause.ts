@@ -29,7 +29,8 @@ export class RetryPause {
    * the reboot.
    */
   next(requestedAt: number | undefined): number {
-    const lastMs = requestedAt === undefined || requestedAt === this.#requestedAt ? this.#lastMs : 0;
+    const lastMs =
+      requestedAt === undefined || requestedAt === this.#requestedAt ? this.#lastMs : 0;
     this.#requestedAt = requestedAt;
     let ms: number = policyDefaults.retryAfterMs;
     // The recorded pause may be a little shorter, because the host first had to return to service.

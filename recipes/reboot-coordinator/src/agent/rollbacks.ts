@@ -5,9 +5,9 @@
 import { packagesMax } from '../policy/records/packages.ts';
 import { recentPackages } from '../policy/steps/blame.ts';
 import { recordRollback } from '../policy/steps/slots.ts';
+import { syncBlockedUpdates } from './blocked-updates.ts';
 import type { AgentContext } from './context.ts';
 import type { Rollbacks } from './host.ts';
-import { syncBlockedUpdates } from './blocked-updates.ts';
 
 /** Records the rollbacks that the installer has detected. */
 export async function recordRollbacks(context: AgentContext): Promise<void> {

@@ -1,13 +1,13 @@
 /** Runs one step of a host that holds a slot. */
 
 import type { SlotHolder } from '../policy/records/phases.ts';
+import { syncBlockedUpdates } from './blocked-updates.ts';
 import type { AgentContext } from './context.ts';
 import { begin, drain } from './drain.ts';
 import { fallBackStep, mayFallBack } from './fall-back.ts';
 import { install } from './installation.ts';
 import { type AgentStep, nextAgentStep } from './next-step.ts';
 import { awaitShutdown, reboot } from './reboot.ts';
-import { syncBlockedUpdates } from './blocked-updates.ts';
 import { Verification } from './verification.ts';
 
 /** `own` is the host as it was when the step began. */

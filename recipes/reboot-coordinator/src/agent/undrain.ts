@@ -1,5 +1,10 @@
 import { pause } from '@lockstep/client';
-import { holdsSlot, type HealthFailure, type RegisteredHost, healthFailureOf } from '../policy/records/phases.ts';
+import {
+  type HealthFailure,
+  healthFailureOf,
+  holdsSlot,
+  type RegisteredHost,
+} from '../policy/records/phases.ts';
 import { recordUpdateCheck } from '../policy/steps/health.ts';
 import { type AgentContext, hookFactsOf } from './context.ts';
 import { HealthThrottle } from './health-throttle.ts';

@@ -8,16 +8,21 @@ import {
   requestOf,
 } from '../policy/records/phases.ts';
 import { manualReason } from '../policy/records/stored-host.ts';
+import {
+  allowsManualReboot,
+  type PatchIssue,
+  setPatchIssue,
+  unanswered,
+} from '../policy/steps/patch-issues.ts';
 import { requestReboot, withdrawRequest } from '../policy/steps/requests.ts';
-import { type PatchIssue, setPatchIssue, unanswered, allowsManualReboot } from '../policy/steps/patch-issues.ts';
+import { readBackends } from './backend-capacity.ts';
+import { syncBlockedUpdates, wouldBootBlocked } from './blocked-updates.ts';
 import { type AgentContext, readStatsPages } from './context.ts';
 import type { Need, Obstacle, PendingUpdates } from './host.ts';
 import { pendingUpdates } from './installation.ts';
 import { manualRebootIn, manualRebootOf } from './manual-reboot.ts';
 import { recordRetesting } from './retesting.ts';
 import { recordPendingAgain, recordRollbacks } from './rollbacks.ts';
-import { readBackends } from './backend-capacity.ts';
-import { syncBlockedUpdates, wouldBootBlocked } from './blocked-updates.ts';
 
 /**
  * How long the first poll of the sources may take before the host's patch status counts as unknown.

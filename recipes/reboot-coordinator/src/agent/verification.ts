@@ -2,40 +2,40 @@ import { pause } from '@lockstep/client';
 import { backoffMs } from '@lockstep/client/internal';
 import {
   failureOf,
-  type SlotHolder,
-  isPastReboot,
   type HealthFailure,
-  type RegisteredHost,
   healthFailureOf,
+  isPastReboot,
+  type RegisteredHost,
+  type SlotHolder,
   slotOf,
   stateOf,
 } from '../policy/records/phases.ts';
 import { type GroupPolicy, policyDefaults } from '../policy/records/settings.ts';
 import { recordCheck, recordUpdateCheck, withSoakState } from '../policy/steps/health.ts';
 import { withClockRestarted, withVersion } from '../policy/steps/healthy-time.ts';
+import { setPatchIssue, unanswered } from '../policy/steps/patch-issues.ts';
 import {
-  type SlotFailure,
+  markDone,
   markFailed,
   markFallingBack,
-  markDone,
-  returnSlot,
   markVerifying,
+  returnSlot,
+  type SlotFailure,
 } from '../policy/steps/slots.ts';
 import type { Step } from '../policy/steps/step.ts';
-import { setPatchIssue, unanswered } from '../policy/steps/patch-issues.ts';
 import {
   type AgentContext,
   changeInSlot,
-  checksOf,
   checkHealth,
+  checksOf,
   isUnderRepair,
   keepKernel,
   newBootOf,
   policyOf,
 } from './context.ts';
 import { mayFallBack } from './fall-back.ts';
-import { recordRollbacks } from './rollbacks.ts';
 import { HealthThrottle } from './health-throttle.ts';
+import { recordRollbacks } from './rollbacks.ts';
 import { undrainWhenReady } from './undrain.ts';
 
 /** The maximum delay between undrain attempts. */
@@ -186,7 +186,8 @@ export class Verification {
         }
       }
       checkedAt = now;
-      const leftMs = healthySince === undefined ? settings.checkEveryMs : soakMs - (now - healthySince);
+      const leftMs =
+        healthySince === undefined ? settings.checkEveryMs : soakMs - (now - healthySince);
       await pause(clock, Math.min(settings.checkEveryMs, Math.max(1, leftMs)), until);
       if (until.aborted) return false;
       if (slotOf((await record.read()).phase)?.id !== this.#grant) return false;
@@ -235,7 +236,10 @@ export class Verification {
 
   /** Records that the checks have passed for the soak period. */
   #asHealthy(host: RegisteredHost): RegisteredHost {
-    return withSoakState(host, { kind: 'healthy', session: this.#context.identity.session.leaseId });
+    return withSoakState(host, {
+      kind: 'healthy',
+      session: this.#context.identity.session.leaseId,
+    });
   }
 
   #change(make: (now: RegisteredHost, at: number) => Step): Promise<void> {

@@ -196,7 +196,10 @@ export interface AgentScope {
 }
 
 /** Returns the permissions that a single host's agent needs if another process grants the slots. */
-function agentPermissions(keys: FleetKeys, { host, groups, checks }: AgentScope): readonly KeyPermission[] {
+function agentPermissions(
+  keys: FleetKeys,
+  { host, groups, checks }: AgentScope,
+): readonly KeyPermission[] {
   const checked = checks
     .filter((check) => check.startsWith(keyCheck))
     .map((check) => check.slice(keyCheck.length).replaceAll('{id}', host));

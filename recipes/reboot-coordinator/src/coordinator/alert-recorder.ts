@@ -1,9 +1,9 @@
 import { type Client, compare, op } from '@lockstep/client';
 import { type Alert, alertsIn, isAnnounced, longWaitAlerts } from '../policy/alerts.ts';
 import type { Fleet } from '../policy/fleet.ts';
-import { type Incident, incidentsIn } from '../policy/incidents.ts';
-import { type GroupDiagnosis, diagnoseGroups, fleetProblems } from '../policy/problems.ts';
 import { problemText, routineMsMax } from '../policy/host-problems.ts';
+import { type Incident, incidentsIn } from '../policy/incidents.ts';
+import { diagnoseGroups, fleetProblems, type GroupDiagnosis } from '../policy/problems.ts';
 import type { HistoryEntry } from '../policy/records/records.ts';
 import { policyDefaults } from '../policy/records/settings.ts';
 import type { Circumstances } from '../policy/rules/circumstances.ts';
@@ -97,7 +97,11 @@ export class AlertRecorder {
    * Also reports a stall that doesn't need an operator yet, such as one caused by a restarting
    * agent, if it lasts too long.
    */
-  #standstills(all: readonly GroupDiagnosis[], incidents: readonly Incident[], now: number): Alert[] {
+  #standstills(
+    all: readonly GroupDiagnosis[],
+    incidents: readonly Incident[],
+    now: number,
+  ): Alert[] {
     const announced = new Set(
       incidents
         .filter(isAnnounced)

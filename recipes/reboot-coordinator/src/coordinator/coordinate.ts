@@ -85,7 +85,9 @@ export async function outdatedCandidates(
   call: CallOptions,
 ): Promise<string[]> {
   const candidates = await new Election(client, keys.coordinator).candidates(call);
-  return candidates.filter((one) => isOutdated(one, ownCanaryLevel)).map(({ identity }) => identity);
+  return candidates
+    .filter((one) => isOutdated(one, ownCanaryLevel))
+    .map(({ identity }) => identity);
 }
 
 export interface Coordination {
@@ -135,7 +137,10 @@ export async function readCoordination(
   }
 }
 
-export async function storeFullWarning(client: Client, call: CallOptions): Promise<string | undefined> {
+export async function storeFullWarning(
+  client: Client,
+  call: CallOptions,
+): Promise<string | undefined> {
   // This is only a hint, and some users lack permission to read alarms.
   const { alarms = [] } = await new Maintenance(client).alarms(call).catch(() => ({ alarms: [] }));
   if (!alarms.some(({ alarm }) => alarm === 'nospace')) return undefined;

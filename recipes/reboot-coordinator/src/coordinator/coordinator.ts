@@ -25,11 +25,11 @@ import { trimHistory } from '../store/history.ts';
 import { isMemberWaiting, MemberHealth, memberCheckMs } from '../store/member-health.ts';
 import { AlertRecorder } from './alert-recorder.ts';
 import type { ConditionCheck } from './conditions.ts';
+import { PassRecorder } from './pass-recorder.ts';
 import { removeHost } from './remove-host.ts';
 import { RestoreGuard } from './restore-guard.ts';
-import { DecisionWriter } from './write-decisions.ts';
-import { PassRecorder } from './pass-recorder.ts';
 import { writeBlockOrHalt } from './write-blocks.ts';
+import { DecisionWriter } from './write-decisions.ts';
 
 export interface CoordinatorOptions {
   /** The fleet's name in the store. Default `reboot`. */
@@ -169,12 +169,14 @@ export class Coordinator {
     const checkMs = isMemberWaiting(fleet) ? memberCheckMs : checkMsMax;
     const { now } = this.circumstances;
     // Ignore deadlines while the clocks disagree: a wrong clock would make all hosts overdue and open every breaker.
-    const due = this.#clock.fault === undefined ? expiredSlots(fleet, now) : { now: [], next: undefined };
+    const due =
+      this.#clock.fault === undefined ? expiredSlots(fleet, now) : { now: [], next: undefined };
     if (due.now.length > 0) {
       for (const one of due.now) await this.#expire(one, revision, signal);
       return 0;
     }
-    const ends = this.#clock.fault === undefined ? await this.#removeExpired(fleet, now, signal) : [];
+    const ends =
+      this.#clock.fault === undefined ? await this.#removeExpired(fleet, now, signal) : [];
     const seen = { fleet, revision, signal };
     const blockedAt = await writeBlockOrHalt(this.#store, seen, { signal });
     if (blockedAt !== undefined) return this.#continueAt(blockedAt);
@@ -216,7 +218,11 @@ export class Coordinator {
    * Removes expired pauses, expired operator requests and departed hosts. @returns when the next
    * ones are due.
    */
-  async #removeExpired(fleet: Fleet, now: number, signal: AbortSignal): Promise<(number | undefined)[]> {
+  async #removeExpired(
+    fleet: Fleet,
+    now: number,
+    signal: AbortSignal,
+  ): Promise<(number | undefined)[]> {
     return [
       await expirePausesAndRequests(this.#store, { fleet, now }, { signal }),
       await removeDepartedHosts(this.#store, { fleet, now }, { signal }),

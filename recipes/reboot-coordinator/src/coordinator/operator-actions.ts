@@ -9,19 +9,23 @@ import {
 import { invalid } from '@lockstep/client/internal';
 import { unknownGroupText } from '../description/group.ts';
 import { ifValid } from '../policy/policy-error.ts';
-import { holdsSlot, isPastReboot, healthFailureOf, stateOf } from '../policy/records/phases.ts';
+import {
+  decodeVersionPause,
+  encodeBlock,
+  type PauseAndBlock,
+} from '../policy/records/blocks-and-halts.ts';
+import { healthFailureOf, holdsSlot, isPastReboot, stateOf } from '../policy/records/phases.ts';
 import type { HistoryKind, Order, RefusedMachine } from '../policy/records/records.ts';
 import { policyDefaults } from '../policy/records/settings.ts';
-import { decodeVersionPause, encodeBlock, type PauseAndBlock } from '../policy/records/blocks-and-halts.ts';
 import { encodeHost, manualReason } from '../policy/records/stored-host.ts';
 import { readFailure, readOrder, readVersionPause } from '../policy/records/stored-records.ts';
 import { blame } from '../policy/steps/blame.ts';
 import { confirmMachine, machineToConfirm } from '../policy/steps/duplicate-ids.ts';
-import { resumeHost, requestReboot } from '../policy/steps/requests.ts';
+import { requestReboot, resumeHost } from '../policy/steps/requests.ts';
 import { releaseSlot } from '../policy/steps/slots.ts';
 import { callOf, type FleetStore, rethrowAsInvalid } from '../store/fleet-store.ts';
 import { unknownHost } from './remove-host.ts';
-import { type FleetSnapshot, clearFailureOp, writeVersionBlock } from './write-blocks.ts';
+import { clearFailureOp, type FleetSnapshot, writeVersionBlock } from './write-blocks.ts';
 
 /** The target of a pause or a resume. */
 export type Scope =
@@ -84,7 +88,9 @@ export class OperatorActions {
     const key = this.#pauseKey(scope);
     for (;;) {
       const kv = await this.#store.client.get(key, call);
-      const { pause: earlier, stop } = parsePauseRecord(kv?.value, { replacesInvalid: forMs === undefined });
+      const { pause: earlier, stop } = parsePauseRecord(kv?.value, {
+        replacesInvalid: forMs === undefined,
+      });
       if (earlier && (earlier.until ?? Infinity) > (order.until ?? Infinity))
         return onLonger?.(earlier);
       const success = [op.put(key, JSON.stringify(stop ? encodeBlock(stop, order) : order))];
@@ -118,8 +124,8 @@ export class OperatorActions {
       ({ host }) => host && resumeHost(host, clock.now()),
       options,
     );
-    const cancelled = keepsRequest ? [] : [op.delete(keys.now(scope.host))];
-    await this.#write({ ...order, success: [...order.success, ...cancelled] }, call);
+    const canceled = keepsRequest ? [] : [op.delete(keys.now(scope.host))];
+    await this.#write({ ...order, success: [...order.success, ...canceled] }, call);
   }
 
   /**
@@ -171,7 +177,10 @@ export class OperatorActions {
       isFound = true;
       // A failure that has changed in the meantime was deleted by another resume.
       const unchanged = [compare.modRevision(kv.key, '=', kv.modRevision)];
-      await client.txn({ compare: unchanged, success: [clearFailureOp(fleet, kv.key, stored)] }, call);
+      await client.txn(
+        { compare: unchanged, success: [clearFailureOp(fleet, kv.key, stored)] },
+        call,
+      );
     }
     return isFound;
   }
@@ -202,7 +211,8 @@ export class OperatorActions {
         at,
         ignoresWindows: ignoresWindows || undefined,
         isForRedHost:
-          (healthFailureOf(known.health)?.cause === 'check' && !holdsSlot(known.phase)) || undefined,
+          (healthFailureOf(known.health)?.cause === 'check' && !holdsSlot(known.phase)) ||
+          undefined,
         until: forMs === undefined ? undefined : at + forMs,
       };
       // Request the reboot here, without waiting for the agent's next poll.
@@ -354,7 +364,9 @@ function parsePauseRecord(
   { replacesInvalid }: { readonly replacesInvalid: boolean },
 ): Partial<PauseAndBlock> {
   try {
-    return text === undefined ? {} : decodeVersionPause(rethrowAsInvalid(() => readVersionPause(text)));
+    return text === undefined
+      ? {}
+      : decodeVersionPause(rethrowAsInvalid(() => readVersionPause(text)));
   } catch (error) {
     if (replacesInvalid && error instanceof InvalidError) return {};
     throw error;

@@ -1,6 +1,6 @@
 import { type CallOptions, op } from '@lockstep/client';
-import type { Fleet } from '../policy/fleet.ts';
 import { passesOf } from '../policy/canary-passes.ts';
+import type { Fleet } from '../policy/fleet.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 
 /** Bounds how late a pass is recorded if hosts change between checks. */

@@ -2,12 +2,12 @@ import { type CallOptions, compare, op } from '@lockstep/client';
 import { invalid, warnOnce, whyMisleading } from '@lockstep/client/internal';
 import { unknownGroupText } from '../description/group.ts';
 import { durationOption } from '../description/time.ts';
-import { Schedule } from '../policy/calendar/schedule.ts';
 import { zonesOf } from '../policy/calendar/format-time.ts';
 import { storedCalendar } from '../policy/calendar/normalize-window.ts';
-import { ifValid } from '../policy/policy-error.ts';
+import { Schedule } from '../policy/calendar/schedule.ts';
 import type { Fleet } from '../policy/fleet.ts';
 import { nameOf } from '../policy/fleet-host.ts';
+import { ifValid } from '../policy/policy-error.ts';
 import type { HistoryEntry, Order } from '../policy/records/records.ts';
 import {
   type Calendar,
@@ -16,12 +16,21 @@ import {
   type PastLimits,
   shownPolicy,
 } from '../policy/records/settings.ts';
-import { legacyUnconfirmedLimits, readFleet, readGroup } from '../policy/records/stored-policies.ts';
+import {
+  legacyUnconfirmedLimits,
+  readFleet,
+  readGroup,
+} from '../policy/records/stored-policies.ts';
 import type { Circumstances } from '../policy/rules/circumstances.ts';
 import { decide } from '../policy/rules/decision.ts';
-import { downMax, type Limits, type LimitIncrease, limitIncreases } from '../policy/rules/limit-increase.ts';
-import { type FleetStatus, statusOf } from '../policy/status.ts';
+import {
+  downMax,
+  type LimitIncrease,
+  type Limits,
+  limitIncreases,
+} from '../policy/rules/limit-increase.ts';
 import type { SlotUsage } from '../policy/slot-usage.ts';
+import { type FleetStatus, statusOf } from '../policy/status.ts';
 import { callOf, type FleetStore, rethrowAsInvalid } from '../store/fleet-store.ts';
 import { outdatedCandidates } from './coordinate.ts';
 

@@ -1,13 +1,13 @@
-import { PolicyError } from '../policy/policy-error.ts';
 import type { Fleet } from '../policy/fleet.ts';
+import { PolicyError } from '../policy/policy-error.ts';
 import type { RebootRequest } from '../policy/records/records.ts';
 import { decodeHost, encodeHost } from '../policy/records/stored-host.ts';
 import type { Circumstances } from '../policy/rules/circumstances.ts';
 import { type HostStatus, statusOf } from '../policy/status.ts';
 import { recordCheck } from '../policy/steps/health.ts';
+import { type PatchIssue, setPatchIssue } from '../policy/steps/patch-issues.ts';
 import { type HostFacts, registerHost } from '../policy/steps/registration.ts';
 import { requestReboot, withPlace } from '../policy/steps/requests.ts';
-import { type PatchIssue, setPatchIssue } from '../policy/steps/patch-issues.ts';
 import { HostRefusedError } from '../store/errors.ts';
 
 export interface HostPreview {
@@ -35,7 +35,8 @@ export function previewHost(
   const revision = Number.MAX_SAFE_INTEGER;
   try {
     const joined = registerHost(host && decodeHost(host.record), facts, what.now);
-    const seen = red === undefined ? joined : recordCheck(joined.host, { cause: 'check', why: red });
+    const seen =
+      red === undefined ? joined : recordCheck(joined.host, { cause: 'check', why: red });
     const known = setPatchIssue(seen.host, obstacle, what.now) ?? seen;
     const place = host?.revision ?? revision;
     const next = wish && requestReboot(known.host, { ...wish, origin: 'source' }, what.now);

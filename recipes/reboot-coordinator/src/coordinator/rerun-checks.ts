@@ -32,7 +32,7 @@ export async function requestReruns(
   call: CallOptions,
 ): Promise<number | undefined> {
   const { client, keys } = store;
-  const ids = new Set(hosts.flatMap((host) => neighboursOf(fleet, host)));
+  const ids = new Set(hosts.flatMap((host) => neighborsOf(fleet, host)));
   const writes = [...ids].flatMap((id) => {
     const { record, revision = 0, alive } = fleet.hosts.get(id) ?? {};
     // Hosts without an agent, and agents of 0.1.0, cannot answer.
@@ -58,7 +58,7 @@ export async function requestReruns(
   return revision;
 }
 
-function neighboursOf(fleet: Fleet, host: FleetHost): string[] {
+function neighborsOf(fleet: Fleet, host: FleetHost): string[] {
   const { record } = host;
   const up = budgetsOf(fleet, record).flatMap(({ usage, limit, writeOff }) => {
     const permitsAll = usage.slots(limit) + writeOff >= usage.hosts;

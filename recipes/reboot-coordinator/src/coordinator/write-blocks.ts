@@ -1,10 +1,10 @@
 import { type CallOptions, compare, type Operation, op } from '@lockstep/client';
+import { failuresText, groupRemedy } from '../policy/failure-text.ts';
 import type { Fleet } from '../policy/fleet.ts';
+import { encodeBlock, summarizeFailures } from '../policy/records/blocks-and-halts.ts';
 import { packagesText, updateName } from '../policy/records/packages.ts';
 import type { FailureRecord } from '../policy/records/records.ts';
-import { encodeBlock, summarizeFailures } from '../policy/records/blocks-and-halts.ts';
 import { nextUnblock } from '../policy/unblock-packages.ts';
-import { groupRemedy, failuresText } from '../policy/failure-text.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 
 /** The records of a fleet at one revision. */
@@ -56,7 +56,11 @@ export async function writeVersionBlock(
 }
 
 /** Returns the write that keeps a failure from blocking its version again. It may still count for the breaker. */
-export function clearFailureOp(fleet: Fleet, key: string, failure: FailureRecord): Operation<unknown> {
+export function clearFailureOp(
+  fleet: Fleet,
+  key: string,
+  failure: FailureRecord,
+): Operation<unknown> {
   const { version: _, ...rest } = failure;
   return fleet.group(failure.group).countsForBreaker(failure)
     ? op.put(key, JSON.stringify(rest))
@@ -118,7 +122,10 @@ async function writeBreaker(
   if (due === undefined) return undefined;
   const { name: group, failures } = due;
   const stop = summarizeFailures(failures.values(), clock.now());
-  const [at, reason] = [stop.at, `${failuresText(fleet, stop)}; ${groupRemedy(fleet, group, stop)}`];
+  const [at, reason] = [
+    stop.at,
+    `${failuresText(fleet, stop)}; ${groupRemedy(fleet, group, stop)}`,
+  ];
   const row = store.historyRow({ kind: 'breaker open', at, by: 'coordinator', group, reason });
   const key = keys.breaker(group);
   const reply = await client.txn(

@@ -134,7 +134,7 @@ test('a closed window says when it opens, in the time zone of the group, and how
   assert.equal(groups[0]?.timeZone, 'Europe/Berlin');
 });
 
-test("hostLines suggests only the command that helps a waiting host", () => {
+test('hostLines suggests only the command that helps a waiting host', () => {
   const linesOf = (host: Partial<HostRecord>, others: Readonly<Record<string, string>>) => {
     const [first] = statusFrom([{ id: 'a', state: 'waiting', request, ...host }], others).hosts;
     return first === undefined ? [] : hostLines(first, now);

@@ -1,5 +1,5 @@
-import type { HistoryEntry, HistoryKind } from '../policy/records/records.ts';
 import { failedText } from '../policy/host-text.ts';
+import type { HistoryEntry, HistoryKind } from '../policy/records/records.ts';
 import { givenSettings } from './policy.ts';
 import { utcTime } from './time.ts';
 

@@ -1,8 +1,8 @@
 import { localTimeText } from '../policy/calendar/format-time.ts';
 import { firstOf, hostProblems, problemText } from '../policy/host-problems.ts';
+import { hostWord } from '../policy/host-text.ts';
 import { showLabels } from '../policy/records/labels.ts';
 import { orderText } from '../policy/records/records.ts';
-import { hostWord } from '../policy/host-text.ts';
 import type { HostStatus } from '../policy/status.ts';
 import {
   delayText,

@@ -3,6 +3,7 @@
  * names and reasons supplied by hosts, so callers must escape them.
  */
 export { isDown } from '../policy/host-problems.ts';
+export { failedText, hostWord, listText } from '../policy/host-text.ts';
 export { orderText } from '../policy/records/records.ts';
 export {
   fleetRows,
@@ -14,7 +15,6 @@ export {
   settingWords,
 } from '../policy/records/settings.ts';
 export { withoutCure } from '../policy/rules/wait-reason.ts';
-export { failedText, hostWord, listText } from '../policy/host-text.ts';
 export { hostsByGroup, openingText, unknownGroupText } from './group.ts';
 export { entryReason, historyLine, historySentence, logLine } from './history.ts';
 export {

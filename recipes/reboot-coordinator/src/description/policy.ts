@@ -6,11 +6,11 @@ import {
   type GroupPolicy,
   groupRows,
   type Limit,
+  maskPassword,
   policyDefaults,
   type Rows,
   type SettingRow,
   settingWords,
-  maskPassword,
 } from '../policy/records/settings.ts';
 import { durationOption } from './time.ts';
 

@@ -1,8 +1,8 @@
 import { type Client, compare, LockstepError, op, pause } from '@lockstep/client';
 import { checkedOptions, type OptionRules, optionRule as rule } from '@lockstep/client/internal';
-import { PolicyError } from '../policy/policy-error.ts';
 import { Fleet } from '../policy/fleet.ts';
 import { ignoresWindows } from '../policy/fleet-host.ts';
+import { PolicyError } from '../policy/policy-error.ts';
 import { FleetKeys } from '../policy/records/keys.ts';
 import { holdsSlot, type RegisteredHost, slotOf } from '../policy/records/phases.ts';
 import type { GroupPolicy } from '../policy/records/settings.ts';
@@ -10,7 +10,7 @@ import { readGroup } from '../policy/records/stored-policies.ts';
 import { closedWindow } from '../policy/rules/group-rules.ts';
 import { registerHost } from '../policy/steps/registration.ts';
 import { markDisconnected, requestReboot, withdrawRequest } from '../policy/steps/requests.ts';
-import { markDone, returnSlot, markRebooting } from '../policy/steps/slots.ts';
+import { markDone, markRebooting, returnSlot } from '../policy/steps/slots.ts';
 import type { Step } from '../policy/steps/step.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import { FleetStore, type StoredHost } from '../store/fleet-store.ts';

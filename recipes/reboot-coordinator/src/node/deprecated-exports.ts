@@ -37,16 +37,16 @@ export {
   /** @deprecated Not meant for applications. */ parseCondition,
 } from './host/conditions.ts';
 export {
+  /** @deprecated Not meant for applications. */ findRivals,
+  /** @deprecated Not meant for applications. */ type RivalContext,
+} from './host/conflicting-updaters.ts';
+export {
   /** @deprecated Not meant for applications. */ applicationMachineId,
   /** @deprecated Not meant for applications. */ type ImportedHolder,
   /** @deprecated Not meant for applications. */ importedHolder,
   /** @deprecated Not meant for applications. */ readBootId,
   /** @deprecated Not meant for applications. */ readMachineId,
 } from './host/machine-id.ts';
-export {
-  /** @deprecated Not meant for applications. */ findRivals,
-  /** @deprecated Not meant for applications. */ type RivalContext,
-} from './host/conflicting-updaters.ts';
 export {
   /** @deprecated Not meant for applications. */ askAll,
   /** @deprecated Not meant for applications. */ autoSources,

@@ -9,6 +9,7 @@ export { servedAddress } from './balancer/served-address.ts';
 export { pageUrl, readPage } from './balancer/stats-page.ts';
 export { parseCheck, runCheck } from './host/checks.ts';
 export { parseCondition } from './host/conditions.ts';
+export { idleTimerText } from './host/conflicting-updaters.ts';
 export { agentCheckOf } from './host/linux-host.ts';
 export {
   applicationMachineId,
@@ -16,7 +17,6 @@ export {
   importedHolder,
   readMachineId,
 } from './host/machine-id.ts';
-export { idleTimerText } from './host/conflicting-updaters.ts';
 export * from './http-request.ts';
 export {
   RebootServer,

@@ -3,9 +3,9 @@
  */
 import type { Fleet } from './fleet.ts';
 import { type FleetHost, nameOf } from './fleet-host.ts';
-import type { Incident } from './incidents.ts';
-import type { GroupDiagnosis, FleetProblem } from './problems.ts';
 import { doubtKinds, firstOf, problemText } from './host-problems.ts';
+import type { Incident } from './incidents.ts';
+import type { FleetProblem, GroupDiagnosis } from './problems.ts';
 import { failureOf, stateOf } from './records/phases.ts';
 import type { HistoryEntry } from './records/records.ts';
 import { policyDefaults } from './records/settings.ts';
@@ -116,7 +116,8 @@ export function longWaitAlerts(
     .map(({ host, since = 0 }) => {
       const waitedMs = Math.floor((what.now - since) / longWaitMs) * longWaitMs;
       const [waitReason] = reasons.whyNot(host);
-      const why = waitReason?.message ?? failureOf(host.phase)?.reason ?? `it is ${stateOf(host.phase)}`;
+      const why =
+        waitReason?.message ?? failureOf(host.phase)?.reason ?? `it is ${stateOf(host.phase)}`;
       const reason = `${waitedMs / dayMs} days${others}: ${why}`;
       return { kind: 'long wait', ...aboutHost(host), since: since + waitedMs, reason };
     });

@@ -1,5 +1,10 @@
+import {
+  decodeVersionPause,
+  reachThreshold,
+  summarizeFailures,
+  widenBlock,
+} from './records/blocks-and-halts.ts';
 import type { FailureRecord, Order, Stop, VersionPauseRecord } from './records/records.ts';
-import { reachThreshold, decodeVersionPause, summarizeFailures, widenBlock } from './records/blocks-and-halts.ts';
 
 /** How many failures it takes to block a version. */
 export interface BlockThresholds {

@@ -4,9 +4,9 @@
  * later updates, outages and removal.
  */
 import type { FleetGroup } from './fleet-group.ts';
-import { type FleetHost, availabilityOf } from './fleet-host.ts';
+import { availabilityOf, type FleetHost } from './fleet-host.ts';
 import type { FleetState } from './fleet-state.ts';
-import type { FailureRecord, CanaryPass } from './records/records.ts';
+import type { CanaryPass, FailureRecord } from './records/records.ts';
 import { policyDefaults } from './records/settings.ts';
 import { isClockPaused } from './steps/healthy-time.ts';
 
@@ -78,14 +78,16 @@ export interface GroupPasses {
 
 export function passesOf(fleet: FleetState, group: FleetGroup, now: number): GroupPasses {
   const periods = canaryPeriodsOf(fleet, group.name);
-  const reached = ({ healthyMs }: CanaryPass): number => periods.filter((ms) => ms <= healthyMs).length;
+  const reached = ({ healthyMs }: CanaryPass): number =>
+    periods.filter((ms) => ms <= healthyMs).length;
   const best = new Map<string, CanaryPass>();
   const offer = (pass: CanaryPass): void => {
     // Only the latest unnamed update of each period matters, because it covers all earlier requests.
     const name = pass.version ?? pass.packages?.join(' ');
     const key = name ?? ` ${reached(pass)}`;
     const was = best.get(key);
-    const measure = (one: CanaryPass): number => (name === undefined ? one.updatedAt : reached(one));
+    const measure = (one: CanaryPass): number =>
+      name === undefined ? one.updatedAt : reached(one);
     if (was === undefined || measure(pass) > measure(was)) best.set(key, pass);
   };
   const failures = [...group.failures.values()];

@@ -2,12 +2,13 @@
  * Internal names that 1.2 exported from `lockstep/reboot-coordinator/policy`. They are deprecated
  * so that editors don't suggest them.
  */
-export {
-  /** @deprecated Not meant for applications. */ Schedule,
-} from './calendar/schedule.ts';
+
 export {
   /** @deprecated Not meant for applications. */ storedCalendar,
 } from './calendar/normalize-window.ts';
+export {
+  /** @deprecated Not meant for applications. */ Schedule,
+} from './calendar/schedule.ts';
 export {
   /** @deprecated Not meant for applications. */ parseWindow,
   /** @deprecated Not meant for applications. */ type Window,
@@ -18,6 +19,13 @@ export {
 export {
   /** @deprecated Not meant for applications. */ Fleet,
 } from './fleet.ts';
+export {
+  /** @deprecated Not meant for applications. */ type GroupElsewhere,
+  /** @deprecated Not meant for applications. */ type OtherCoordinator,
+  /** @deprecated Not meant for applications. */ otherCoordinators,
+  /** @deprecated Not meant for applications. */ readSlotsElsewhere,
+  /** @deprecated Not meant for applications. */ type SlotsElsewhereOptions,
+} from './records/imported-slots.ts';
 export {
   /** @deprecated Not meant for applications. */ FleetKeys,
 } from './records/keys.ts';
@@ -40,13 +48,6 @@ export {
 export {
   /** @deprecated Not meant for applications. */ policyDefaults,
 } from './records/settings.ts';
-export {
-  /** @deprecated Not meant for applications. */ type GroupElsewhere,
-  /** @deprecated Not meant for applications. */ type OtherCoordinator,
-  /** @deprecated Not meant for applications. */ otherCoordinators,
-  /** @deprecated Not meant for applications. */ readSlotsElsewhere,
-  /** @deprecated Not meant for applications. */ type SlotsElsewhereOptions,
-} from './records/imported-slots.ts';
 export type {
   /** @deprecated Not meant for applications. */ Circumstances,
 } from './rules/circumstances.ts';

@@ -1,14 +1,18 @@
 /** Explains why a rollout is halted or a version is blocked, and what to do about it. */
 import { nameOf } from './fleet-host.ts';
 import type { FleetState } from './fleet-state.ts';
-import { type FailureRecord, type Stop, quoteVersion } from './records/records.ts';
 import { failedText, listText } from './host-text.ts';
+import { type FailureRecord, quoteVersion, type Stop } from './records/records.ts';
 
 /**
  * `db-1 has failed on 6.1.0-32 (it has no network)`
  * @param about the version that the sentence has named already.
  */
-export function failuresText(fleet: FleetState, { reason, failures }: Stop, about?: string): string {
+export function failuresText(
+  fleet: FleetState,
+  { reason, failures }: Stop,
+  about?: string,
+): string {
   // Records from before 1.2 have only a reason.
   if (failures === undefined || failures.length === 0) return `hosts failed (${reason})`;
   const sentence = ({ host: id, version, reason: why }: FailureRecord): string => {

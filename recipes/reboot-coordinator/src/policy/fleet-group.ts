@@ -1,18 +1,18 @@
 import { composed, type Opening, Schedule } from './calendar/schedule.ts';
 import type { FleetHost } from './fleet-host.ts';
 import { HostQueue } from './host-queue.ts';
+import { reachThreshold } from './records/blocks-and-halts.ts';
 import { slotsOf } from './records/limit.ts';
 import type {
+  CanaryPass,
   FailureRecord,
   Order,
   PaceRecord,
-  CanaryPass,
   Stop,
   UnmetCondition,
 } from './records/records.ts';
 import type { GroupPolicy, Limit } from './records/settings.ts';
 import { breakAfterOf } from './records/settings.ts';
-import { reachThreshold } from './records/blocks-and-halts.ts';
 import { SlotUsage } from './slot-usage.ts';
 
 /**

@@ -1,4 +1,4 @@
-import { type Health, holdsSlot, type Phase, soakStateOf, requestOf } from './records/phases.ts';
+import { type Health, holdsSlot, type Phase, requestOf, soakStateOf } from './records/phases.ts';
 import type { AliveRecord, HostRecord, Order } from './records/records.ts';
 import { policyDefaults } from './records/settings.ts';
 import type { Availability } from './slot-usage.ts';

@@ -1,3 +1,4 @@
+import type { BlockedVersions } from './blocked-versions.ts';
 import type { Schedule } from './calendar/schedule.ts';
 import type { FleetGroup } from './fleet-group.ts';
 import type { FleetHost } from './fleet-host.ts';
@@ -5,7 +6,6 @@ import type { FleetKeys } from './records/keys.ts';
 import type { Order, PaceRecord, UnmetCondition } from './records/records.ts';
 import type { FleetPolicy } from './records/settings.ts';
 import type { SlotUsage } from './slot-usage.ts';
-import type { BlockedVersions } from './blocked-versions.ts';
 
 /** The part of a `Fleet` that rules read. */
 export interface FleetState {

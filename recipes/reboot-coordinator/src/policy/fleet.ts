@@ -1,13 +1,14 @@
+import { BlockedVersions } from './blocked-versions.ts';
 import { Schedule } from './calendar/schedule.ts';
-import { ifValid, PolicyError } from './policy-error.ts';
 import { FleetGroup } from './fleet-group.ts';
-import { type FleetHost, silentFrom, availabilityOf } from './fleet-host.ts';
+import { availabilityOf, type FleetHost, silentFrom } from './fleet-host.ts';
 import type { QueueEntry } from './host-queue.ts';
+import { ifValid, PolicyError } from './policy-error.ts';
+import { breakerIn } from './records/blocks-and-halts.ts';
 import type { FleetKey, FleetKeys } from './records/keys.ts';
 import { holdsSlot, type Request, requestOf } from './records/phases.ts';
-import type { Order, PaceRecord, DeliveryFailure, UnmetCondition } from './records/records.ts';
+import type { DeliveryFailure, Order, PaceRecord, UnmetCondition } from './records/records.ts';
 import { type FleetPolicy, policyDefaults } from './records/settings.ts';
-import { breakerIn } from './records/blocks-and-halts.ts';
 import { decodeHealth, decodePhase } from './records/stored-host.ts';
 import { readFleet, readGroup } from './records/stored-policies.ts';
 import {
@@ -23,7 +24,6 @@ import {
 } from './records/stored-records.ts';
 import { ownWaitReasons } from './rules/rules.ts';
 import { SlotUsage } from './slot-usage.ts';
-import { BlockedVersions } from './blocked-versions.ts';
 
 /**
  * The state of a fleet, built from its records. Counts and queues are updated with each change of a record, so a

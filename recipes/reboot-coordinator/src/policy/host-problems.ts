@@ -1,15 +1,15 @@
 /** Diagnoses a host's problems for the CLI, the console, metrics and webhooks. */
 import { localTimeText } from './calendar/format-time.ts';
 import { removalTimeOf } from './departed-hosts.ts';
-import { type FleetHost, isQuarantined, isUnproven, availabilityOf } from './fleet-host.ts';
+import { availabilityOf, type FleetHost, isQuarantined, isUnproven } from './fleet-host.ts';
+import { hostWord, quarantineTexts } from './host-text.ts';
 import { type Health, holdsSlot, type Phase, requestOf } from './records/phases.ts';
 import type { AliveRecord, HostRecord, Order } from './records/records.ts';
 import { type GroupPolicy, policyDefaults } from './records/settings.ts';
 import { decodeHealth, decodePhase } from './records/stored-host.ts';
-import { hostWord, quarantineTexts } from './host-text.ts';
 import { refusedMachines, replacementHint } from './steps/duplicate-ids.ts';
-import { cloneAdvice, isActiveClone } from './steps/registration.ts';
 import { needsOperator } from './steps/patch-issues.ts';
+import { cloneAdvice, isActiveClone } from './steps/registration.ts';
 
 /**
  * A problem with a host, a group or the fleet. Its messages are human-readable and contain no

@@ -2,13 +2,14 @@
  * Groups the problems that need an operator by their root cause. The status, the console, the
  * metrics and the webhook all show these incidents, so that one failure raises one alarm.
  */
+
+import { blocksSkippedBy, blocksWaitedForBy } from './blocks-in-effect.ts';
 import type { Fleet } from './fleet.ts';
 import { type FleetHost, nameOf } from './fleet-host.ts';
-import type { GroupDiagnosis, FleetProblem, GroupProblem } from './problems.ts';
 import { doubtKinds, type HostProblem } from './host-problems.ts';
+import type { FleetProblem, GroupDiagnosis, GroupProblem } from './problems.ts';
 import { requestOf } from './records/phases.ts';
 import type { FailureRecord } from './records/records.ts';
-import { blocksSkippedBy, blocksWaitedForBy } from './blocks-in-effect.ts';
 
 /** A problem, and the group and host that it is about. */
 export type Symptom = (
@@ -84,7 +85,8 @@ export function incidentsIn(
         add(causes.ofGroup(group, problem), { ...problem, of: 'group', group });
     }
     for (const { host, ...problem } of ofHosts) {
-      if (!problem.needsPerson || (host.paused && !reportedWhilePaused.includes(problem.kind))) continue;
+      if (!problem.needsPerson || (host.paused && !reportedWhilePaused.includes(problem.kind)))
+        continue;
       const about = { group, host: host.record.id, name: nameOf(host) };
       add(causes.ofHost(host, problem, ofGroup), { ...problem, of: 'host', ...about });
     }
@@ -190,7 +192,8 @@ class RootCauses {
     const host = this.#fleet.hosts.get(id);
     if (host === undefined) return ['down', id];
     const { phase, health, record } = host;
-    const since = 'failure' in phase ? phase.failure.at : health.kind === 'unhealthy' && health.since;
+    const since =
+      'failure' in phase ? phase.failure.at : health.kind === 'unhealthy' && health.since;
     const failures = this.#failures.get(id)?.filter(({ at }) => since && at >= since) ?? [];
     const versions = [...failures, ...('failure' in phase ? [phase.failure] : [])];
     const { version } = versions.find((one) => this.#isBlocked(one.version)) ?? {};

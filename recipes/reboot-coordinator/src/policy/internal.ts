@@ -1,19 +1,20 @@
 /** Internal policy exports for the CLI and the console, which may change in any version. */
-export { Schedule } from './calendar/schedule.ts';
+
 export { zonesOf } from './calendar/format-time.ts';
 export { storedCalendar } from './calendar/normalize-window.ts';
+export { Schedule } from './calendar/schedule.ts';
 export { Fleet } from './fleet.ts';
+export { doubtKinds, firstOf, type HostProblem, problemText } from './host-problems.ts';
 export type { Incident, Symptom } from './incidents.ts';
 export type { FleetProblem, GroupProblem } from './problems.ts';
-export { doubtKinds, firstOf, type HostProblem, problemText } from './host-problems.ts';
-export { FleetKeys } from './records/keys.ts';
-export { hasLabels, parseLabels, showLabels } from './records/labels.ts';
-export { parseLimit, showLimit } from './records/limit.ts';
-export { policyDefaults, shownPolicy } from './records/settings.ts';
 export {
   type GroupElsewhere,
   type OtherCoordinator,
   readSlotsElsewhere,
 } from './records/imported-slots.ts';
+export { FleetKeys } from './records/keys.ts';
+export { hasLabels, parseLabels, showLabels } from './records/labels.ts';
+export { parseLimit, showLimit } from './records/limit.ts';
+export { policyDefaults, shownPolicy } from './records/settings.ts';
 export { voterFault } from './rules/host-rules.ts';
 export { statusOf } from './status.ts';

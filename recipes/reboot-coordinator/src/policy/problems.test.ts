@@ -94,7 +94,10 @@ for (const [what, host, kinds, down] of ofHosts) {
     const status = statusOf(fleet, { now }).hosts[0] ?? assert.fail();
     assert.equal(kindsOf(status.problems), kinds);
     assert.equal(isDown(status), down !== undefined);
-    assert.equal(availabilityOf(fleet.hosts.get('h0') ?? assert.fail()) === 'lost', down !== undefined);
+    assert.equal(
+      availabilityOf(fleet.hosts.get('h0') ?? assert.fail()) === 'lost',
+      down !== undefined,
+    );
   });
 }
 
@@ -121,13 +124,13 @@ for (const [what, fleet, kinds] of ofGroups) {
   });
 }
 
-test("a fleet reports a problem for a blocked version and for an unreadable record", () => {
+test('a fleet reports a problem for a blocked version and for an unreadable record', () => {
   const fallback = { ...failure, host: 'h0', group: 'web', version: 'v2', isFallback: true };
   const fleet = fleetOf([{}], { [keys.failure('web', '1')]: fallback, [keys.host('odd')]: {} });
   assert.equal(kindsOf(statusOf(fleet, { now }).problems), 'version-stopped stands-still!');
 });
 
-test("a block lists its hosts by name, and suggests a newer update before resume", () => {
+test('a block lists its hosts by name, and suggests a newer update before resume', () => {
   const failed = { ...failure, host: 'h0', group: 'web', version: 'v2', packages: ['ssl=2'] };
   const stop = { at: now, reason: '1 failure (h0: no network)', failures: [failed] };
   const hold = { by: 'coordinator', at: now, reason: stop.reason, stop };

@@ -1,17 +1,18 @@
 /** Diagnoses group and fleet problems. See `host-problems.ts` for individual hosts. */
+
+import { blocksInEffect } from './blocks-in-effect.ts';
+import { blockRemedy, failuresText } from './failure-text.ts';
 import type { Fleet } from './fleet.ts';
 import type { FleetGroup } from './fleet-group.ts';
 import { type FleetHost, nameOf } from './fleet-host.ts';
 import { type HostProblem, hostProblems, type Problem, viewOf } from './host-problems.ts';
 import type { AliveRecord, DeliveryFailure } from './records/records.ts';
-import { type BlockKind, waitSentence } from './rules/wait-reason.ts';
 import type { Circumstances } from './rules/circumstances.ts';
-import { type WaitReasons, reasonsIn } from './rules/decision.ts';
+import { reasonsIn, type WaitReasons } from './rules/decision.ts';
 import { openBreaker } from './rules/group-rules.ts';
 import { fleetWaitReasons } from './rules/rules.ts';
+import { type BlockKind, waitSentence } from './rules/wait-reason.ts';
 import { type StallCause, stallCauseOf, standstillsOf } from './stalled-rollout.ts';
-import { blockRemedy, failuresText } from './failure-text.ts';
-import { blocksInEffect } from './blocks-in-effect.ts';
 
 export interface GroupProblem
   extends Problem<'breaker-open' | 'stands-still' | 'undeclared' | 'unseen-balancer'>,

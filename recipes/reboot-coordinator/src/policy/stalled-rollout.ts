@@ -1,11 +1,11 @@
 import { hasLeft } from './departed-hosts.ts';
 import type { Fleet } from './fleet.ts';
 import type { FleetGroup } from './fleet-group.ts';
-import { type FleetHost, isUnproven, availabilityOf } from './fleet-host.ts';
+import { availabilityOf, type FleetHost, isUnproven } from './fleet-host.ts';
 import { routineUntilOf } from './host-problems.ts';
 import { healthFailureOf } from './records/phases.ts';
-import type { Block, BlockKind } from './rules/wait-reason.ts';
 import type { WaitReasons } from './rules/decision.ts';
+import type { Block, BlockKind } from './rules/wait-reason.ts';
 import type { SlotUsage } from './slot-usage.ts';
 
 /** A group has waiting hosts, and none of them can reboot until an operator intervenes. */

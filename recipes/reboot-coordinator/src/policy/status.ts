@@ -1,11 +1,11 @@
-import type { Opening } from './calendar/schedule.ts';
 import { displayTimeZone } from './calendar/format-time.ts';
+import type { Opening } from './calendar/schedule.ts';
 import type { Fleet } from './fleet.ts';
 import type { FleetGroup } from './fleet-group.ts';
 import type { FleetHost } from './fleet-host.ts';
+import { type HostProblem, type HostView, hostProblems, viewOf } from './host-problems.ts';
 import { type Incident, incidentsIn } from './incidents.ts';
 import { type FleetProblem, fleetProblems, type GroupProblem, groupProblems } from './problems.ts';
-import { type HostProblem, type HostView, hostProblems, viewOf } from './host-problems.ts';
 import { showLimit } from './records/limit.ts';
 import type { Order, Stop } from './records/records.ts';
 import {
@@ -14,11 +14,11 @@ import {
   policyDefaults,
   shownPolicy,
 } from './records/settings.ts';
-import type { Block } from './rules/wait-reason.ts';
 import type { Circumstances } from './rules/circumstances.ts';
-import { type WaitReasons, reasonsIn } from './rules/decision.ts';
+import { reasonsIn, type WaitReasons } from './rules/decision.ts';
 import { versionWaitReasons } from './rules/host-rules.ts';
 import { fleetWaitReasons, groupWaitReasons } from './rules/rules.ts';
+import type { Block } from './rules/wait-reason.ts';
 import { type Standstill, standstillsOf } from './stalled-rollout.ts';
 
 /** A host's record with derived fields, for display. */
@@ -159,7 +159,12 @@ function unconfirmedLimitText({ name, usage }: FleetGroup, { limit }: GroupPolic
   return `the limit of ${count} is treated as 1 because the group has only ${hosts}; to confirm it, run: lockstep reboot groups set ${name} --yes`;
 }
 
-function hostStatus(group: FleetGroup, host: FleetHost, reasons: WaitReasons, now: number): HostStatus {
+function hostStatus(
+  group: FleetGroup,
+  host: FleetHost,
+  reasons: WaitReasons,
+  now: number,
+): HostStatus {
   const view = viewOf(host, group.policy);
   const position = reasons.positionOf(host);
   return Object.assign(view, {

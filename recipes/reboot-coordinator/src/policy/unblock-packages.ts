@@ -2,11 +2,12 @@
  * A package from a failed batch is unblocked once the failed host has passed a canary period with
  * it.
  */
+
+import { canaryPeriodsOf, healthyMsOf } from './canary-passes.ts';
 import type { FleetState } from './fleet-state.ts';
-import { healthyMsOf, canaryPeriodsOf } from './canary-passes.ts';
+import { retestablePackages } from './records/blocks-and-halts.ts';
 import type { FailureRecord, Stop } from './records/records.ts';
 import { policyDefaults } from './records/settings.ts';
-import { retestablePackages } from './records/blocks-and-halts.ts';
 
 export interface Unblock {
   /** The name of the block. */

@@ -27,5 +27,7 @@ export function retryErrorText(
   }
   // The error names a different key on each attempt, and the log only suppresses identical
   // messages.
-  return error instanceof DeniedError ? `permission denied: the user needs ${permissions}` : message;
+  return error instanceof DeniedError
+    ? `permission denied: the user needs ${permissions}`
+    : message;
 }

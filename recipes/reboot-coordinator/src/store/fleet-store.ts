@@ -8,8 +8,8 @@ import {
   op,
 } from '@lockstep/client';
 import { invalid } from '@lockstep/client/internal';
-import { ifValid, PolicyError } from '../policy/policy-error.ts';
 import type { FleetHost } from '../policy/fleet-host.ts';
+import { ifValid, PolicyError } from '../policy/policy-error.ts';
 import type { FleetKey, FleetKeys } from '../policy/records/keys.ts';
 import { type RegisteredHost, requestOf, slotOf } from '../policy/records/phases.ts';
 import type { HistoryEntry, HostRecord } from '../policy/records/records.ts';
@@ -52,7 +52,9 @@ export interface WrittenHost {
 /**
  * The result of a write. `isConditionFalse`: a condition of `StepOptions.if` failed; otherwise the record has changed.
  */
-export type WriteOutcome = WrittenHost | { readonly isWritten: false; readonly isConditionFalse: boolean };
+export type WriteOutcome =
+  | WrittenHost
+  | { readonly isWritten: false; readonly isConditionFalse: boolean };
 
 /** Reads and writes the records of a fleet. Each write of a host compares the revision of its record. */
 export class FleetStore {
@@ -198,7 +200,7 @@ export class FleetStore {
    */
   async checkRelease({ id, group }: RegisteredHost, call: CallOptions = {}): Promise<void> {
     const { keys } = this;
-    // The store authorises both branches of a transaction. This condition is never true.
+    // The store authorizes both branches of a transaction. This condition is never true.
     const never = compare.modRevision(keys.host(id), '<', 0);
     const written = [keys.pace(group), keys.fleetPace, keys.now(id)];
     await this.client.txn(

@@ -1,9 +1,9 @@
 import { type Client, pause } from '@lockstep/client';
 import type { Fleet } from '../policy/fleet.ts';
 import { FleetKeys } from '../policy/records/keys.ts';
-import type { Block } from '../policy/rules/wait-reason.ts';
 import type { Circumstances } from '../policy/rules/circumstances.ts';
 import { whyNot } from '../policy/rules/decision.ts';
+import type { Block } from '../policy/rules/wait-reason.ts';
 import { retryErrorText } from './errors.ts';
 import { FleetClock } from './fleet-clock.ts';
 import { FleetFeed } from './fleet-feed.ts';

@@ -26,7 +26,7 @@ import { present, type Version, versionAt } from '../../../../test/support/versi
 import { uptimeMsIn } from '../../src/node/host/machine-id.ts';
 import { FleetMonitor, type ObservedMachine } from './fleet-monitor.ts';
 
-/** The behaviour of a simulated machine, which may change at any time. */
+/** The behavior of a simulated machine, which may change at any time. */
 export interface MachineHabits {
   /** The installed version, which runs after the next boot. */
   installed: string;

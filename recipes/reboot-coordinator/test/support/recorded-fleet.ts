@@ -131,7 +131,11 @@ export class RecordedFleet {
   }
 
   /** Returns the strictest rule that follows from the orders of the last minutes. */
-  #slowedBy(name: string, isIn: (host: HostRecord) => boolean, wallMs: number): DelayedRaise | undefined {
+  #slowedBy(
+    name: string,
+    isIn: (host: HostRecord) => boolean,
+    wallMs: number,
+  ): DelayedRaise | undefined {
     let slowed: DelayedRaise | undefined;
     for (const change of this.#changes) {
       if (change.name !== name || wallMs - change.atMs > raiseDelayMs) continue;

@@ -9,11 +9,11 @@ import {
 import type { Forward, Service } from '../../service/service.ts';
 import { UnreadBytes } from '../unread-bytes.ts';
 import { authMethods } from './methods/auth.ts';
+import { deriveMethods } from './methods/derived-methods.ts';
 import { kvMethods } from './methods/kv.ts';
 import { leaseMethods } from './methods/lease.ts';
 import { maintenanceMethods } from './methods/maintenance.ts';
 import type { CallContext, Method, Methods } from './methods/method.ts';
-import { deriveMethods } from './methods/derived-methods.ts';
 import { ConnectionWatches, type NotificationSink } from './watches.ts';
 
 export class JsonApi {

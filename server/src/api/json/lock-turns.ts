@@ -13,8 +13,8 @@ import {
 } from '@lockstep/client/protocol';
 import type { Place, QueuePosition } from '../../core/queue-position.ts';
 import type { Caller } from '../../service/caller.ts';
-import type { Service } from '../../service/service.ts';
 import { WaitingEntries } from '../../service/lock-turns.ts';
+import type { Service } from '../../service/service.ts';
 import type { Stamped } from '../../store.ts';
 import { requestKey } from './keys.ts';
 

@@ -62,9 +62,9 @@ export class ConnectionWatches {
   }
 
   /** @throws TableError (rejects) if the caller may not read all ranges of a watch, or like {@link requestRange}. */
-  async authorise(params: WatchCreateParams, caller: Caller): Promise<void> {
+  async authorize(params: WatchCreateParams, caller: Caller): Promise<void> {
     const request = { ...watchRequest(params), startRevision: 0 };
-    this.#watches.authorise(caller, request.ranges);
+    this.#watches.authorize(caller, request.ranges);
     await this.#watches.prepare(request, caller);
   }
 

@@ -1,6 +1,6 @@
 import type { ProcessReadings } from '../../metrics/readings.ts';
 import { etcdMetrics } from './etcd-metrics.ts';
-import type { Readings, Metric } from './exposition.ts';
+import type { Metric, Readings } from './exposition.ts';
 import { contentType, formatMetrics, type MetricFamily } from './exposition.ts';
 import { lockstepMetrics } from './lockstep-metrics.ts';
 import { processMetrics } from './process-metrics.ts';

@@ -1,7 +1,7 @@
 /** The binary format of auth changes in the log and of the auth state in a snapshot. */
 import type { Reader, Writer } from '../base/codec.ts';
 import { authChanges, roleMessage, userMessage } from '../messages/auth.ts';
-import { readMessage, readEnum, writeMessage } from '../messages/log-codec.ts';
+import { readEnum, readMessage, writeMessage } from '../messages/log-codec.ts';
 import { count, flag, list, Message, text } from '../messages/message.ts';
 import type { AuthChange } from '../model.ts';
 import type { AuthRecords } from './auth-state.ts';

@@ -17,7 +17,7 @@ const grant = (kind: PermissionKind, key: string, rangeEnd = ''): AuthPermission
 });
 const permissionsOf = (...permissions: AuthPermission[]) => new Permissions(permissions, false);
 
-test("permissions for a single key do not include later keys", () => {
+test('permissions for a single key do not include later keys', () => {
   const permissions = permissionsOf(grant('read', 'a'));
   assert.ok(permissions.permits('read', range('a')));
   assert.ok(!permissions.permits('read', range('a', '\0')));
@@ -26,7 +26,7 @@ test("permissions for a single key do not include later keys", () => {
   assert.ok(!permissions.permits('write', range('a')));
 });
 
-test("permissions for adjacent ranges cover their union", () => {
+test('permissions for adjacent ranges cover their union', () => {
   const permissions = permissionsOf(
     grant('readwrite', 'a', 'c'),
     grant('read', 'c'),
@@ -38,7 +38,7 @@ test("permissions for adjacent ranges cover their union", () => {
   assert.ok(!permissions.permits('read', range('a', 'f\0')));
 });
 
-test("permissions for ranges with a one-key gap do not cover a range across the gap", () => {
+test('permissions for ranges with a one-key gap do not cover a range across the gap', () => {
   const permissions = permissionsOf(grant('read', 'a', 'c'), grant('read', 'c\0', '\0'));
   assert.ok(!permissions.permits('read', range('a', 'd')));
   assert.ok(!permissions.permits('read', range('c')));
@@ -49,20 +49,20 @@ test('a write permission does not permit reading', () => {
   assert.ok(!permissionsOf(grant('write', 'a', 'z')).permits('read', range('b')));
 });
 
-test("root has all permissions, and an unknown user has none", () => {
+test('root has all permissions, and an unknown user has none', () => {
   assert.ok(new Permissions([], true).permits('write', range('\0', '\0')));
   assert.ok(!noPermissions.permits('read', range('a')));
 });
 
-test("permissions cannot be granted for an empty range", () => {
+test('permissions cannot be granted for an empty range', () => {
   assert.ok(isGrantable(range('a')) && isGrantable(range('\0', '\0')));
   for (const bad of [range(''), range('', 'b'), range('b', 'a'), range('a', 'a')]) {
     assert.ok(!isGrantable(bad), JSON.stringify(bad));
   }
 });
 
-test("merged permissions match the individual permissions for every key", () => {
-  // All keys of up to three letters from this alphabet. They include every boundary and its neighbours.
+test('merged permissions match the individual permissions for every key', () => {
+  // All keys of up to three letters from this alphabet. They include every boundary and its neighbors.
   const letters = ['\0', 'a', 'b'];
   const words = (length: number): string[] =>
     length === 0 ? [''] : words(length - 1).flatMap((word) => letters.map((one) => word + one));

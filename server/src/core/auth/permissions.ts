@@ -1,4 +1,4 @@
-import { type KeySpan, singleKeySpan, spanAt, spanOf, mergeSpans } from '../key-spans.ts';
+import { type KeySpan, mergeSpans, singleKeySpan, spanAt, spanOf } from '../key-spans.ts';
 import type { AuthPermission, AuthPermissions, KeyRange } from '../model.ts';
 
 export class Permissions implements AuthPermissions {

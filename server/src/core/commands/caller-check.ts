@@ -19,7 +19,7 @@ const userCommands: ReadonlySet<Command['type']> = new Set([
 ]);
 
 /**
- * Refuses a command that was authorised at another auth revision or while auth was disabled. The
+ * Refuses a command that was authorized at another auth revision or while auth was disabled. The
  * command could otherwise use a permission that was revoked while it waited. The client may retry.
  */
 export function staleRefusal(
@@ -46,7 +46,8 @@ export function leaseRefusal(
   const permissions = auth.permissionsOf(authInfo.user);
   if (permissions.isRoot) return undefined;
   for (const lease of leasesOf(command)) {
-    if (!permissions.mayWriteAll((start) => leases.keyFrom(lease, start))) return 'permission_denied';
+    if (!permissions.mayWriteAll((start) => leases.keyFrom(lease, start)))
+      return 'permission_denied';
   }
   return undefined;
 }

@@ -127,7 +127,9 @@ function readBody(tag: number, reader: Reader, version: number): Command {
       const tag = reader.u8();
       const alarm = alarms[tag & ~manualAlarmTag];
       if (!alarm) throw new DecodeError('unknown alarm type');
-      return tag < manualAlarmTag ? { type, memberId, alarm } : { type, memberId, alarm, byHand: true };
+      return tag < manualAlarmTag
+        ? { type, memberId, alarm }
+        : { type, memberId, alarm, byHand: true };
     }
     case 'auth':
       return { type, change: readAuthChange(reader, version) };

@@ -4,10 +4,10 @@ import type { Alarm } from '@lockstep/client/protocol';
 import { unreachable } from '../base/assert.ts';
 import { DecodeError, type Reader, type Writer } from '../base/codec.ts';
 import {
+  readEnum,
   readList,
   readMessage,
   readTxnReply,
-  readEnum,
   writeMessage,
   writeTxnReply,
 } from '../messages/log-codec.ts';

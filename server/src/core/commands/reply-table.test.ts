@@ -149,7 +149,7 @@ test('every mutation counts as activity of its client, including refused and rep
   );
 });
 
-test("the longest-idle client is evicted even after a snapshot with reordered records", () => {
+test('the longest-idle client is evicted even after a snapshot with reordered records', () => {
   const table = new ReplyTable<string>({ clientsMax: 3 });
   for (const [at, clientId] of ['c', 'b', 'a'].entries()) table.register(clientId, at);
   send(table, once('c', 1), 5);

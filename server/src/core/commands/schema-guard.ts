@@ -1,15 +1,15 @@
-import { spanAt, spanOf, mergeSpans } from '../key-spans.ts';
+import { mergeSpans, spanAt, spanOf } from '../key-spans.ts';
 import { emptyBytes, isTombstone, type KeyValue, type TxnOperation } from '../model.ts';
 import { latestOf } from '../mvcc/key-history.ts';
 import type { MvccStore } from '../mvcc/store.ts';
 import {
   allOperations,
+  canHaveSchema,
   checkedRanges,
-  schemaPrefixOf,
   prefixesToCheck,
   schemaKeyStart,
   schemaKeys,
-  canHaveSchema,
+  schemaPrefixOf,
 } from '../schema-keys.ts';
 import type { Command, Envelope } from './command.ts';
 

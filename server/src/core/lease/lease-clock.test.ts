@@ -135,7 +135,7 @@ test('a checkpoint is not due after a renewal, nor for a due or removed lease', 
   assert.deepEqual(ids(clock.due(all)), ['due']);
 });
 
-test("a checkpoint stays due until it is requested, up to the given number at a time", () => {
+test('a checkpoint stays due until it is requested, up to the given number at a time', () => {
   const clock = new LeaseClock({ ticksPerSecond: 1 });
   for (let at = 0; at < 5; at++) {
     clock.started(record(`${at}`), 10_000);

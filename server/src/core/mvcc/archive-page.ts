@@ -2,7 +2,7 @@ import type { ByteString } from '@lockstep/client/protocol';
 import { Reader, Writer } from '../base/codec.ts';
 import { decodeLatin1, encodeLatin1 } from '../base/latin1.ts';
 import { readMessage, writeMessage } from '../messages/log-codec.ts';
-import { bytes, count, flag, Message, type Infer } from '../messages/message.ts';
+import { bytes, count, flag, type Infer, Message } from '../messages/message.ts';
 import { keyValueMessage } from '../messages/requests.ts';
 import { emptyBytes, isTombstone, type KeyValue } from '../model.ts';
 import { keyBytes } from './key-value.ts';
@@ -113,7 +113,12 @@ export function withoutValues(pages: readonly Page[]): Page[] {
   writer.reset();
   writeMessage(writer, versionMessage, versionsOf(last).at(-1) as KeyValue, pageVersion);
   return [
-    { ...last, index: last.index + 1, versions: concatFlat(emptyBytes, writer.written()), count: 1 },
+    {
+      ...last,
+      index: last.index + 1,
+      versions: concatFlat(emptyBytes, writer.written()),
+      count: 1,
+    },
   ];
 }
 

@@ -1,8 +1,9 @@
 import type { ByteString } from '@lockstep/client/protocol';
 import type { Steps } from '../base/steps.ts';
-import { bytes, count, Message, type Infer } from '../messages/message.ts';
+import { bytes, count, type Infer, Message } from '../messages/message.ts';
 import { emptyBytes, type KeyRange, noLease } from '../model.ts';
 import {
+  appendReplaced,
   type Page,
   type PageEnd,
   pageBytes,
@@ -10,7 +11,6 @@ import {
   type Replacement,
   replacedSince,
   withoutValues,
-  appendReplaced,
 } from './archive-page.ts';
 import { newKeyTree, walkTree } from './key-index.ts';
 import { keyBytes, versionBytes } from './key-value.ts';

@@ -27,7 +27,11 @@ export interface HistorySource {
 }
 
 /** Returns the changes to a range, newest first and sorted by key within a revision. */
-export function* readChanges(past: HistorySource, request: ChangesRequest, pace: Pace): Steps<ChangesReply> {
+export function* readChanges(
+  past: HistorySource,
+  request: ChangesRequest,
+  pace: Pace,
+): Steps<ChangesReply> {
   const revision = Math.min(request.revision || Infinity, past.store.revision);
   const shown = (kv: KeyValue): KeyValue => (request.keysOnly ? withoutValue(kv) : kv);
   const latest = new LatestChanges(request);
@@ -51,7 +55,11 @@ export function* readChanges(past: HistorySource, request: ChangesRequest, pace:
 }
 
 /** Returns the keys of a range as they were at a revision or a time. */
-export function* readAsOf(past: HistorySource, request: RecallRequest, pace: Pace): Steps<RecallReply> {
+export function* readAsOf(
+  past: HistorySource,
+  request: RecallRequest,
+  pace: Pace,
+): Steps<RecallReply> {
   const { time, after, bytesMax } = request;
   const revision = request.revision || past.store.revision;
   const isComplete = (): boolean => {
@@ -191,7 +199,9 @@ class LatestChanges {
   }
 
   hasRoomFor(key: ByteString, modRevision: number): boolean {
-    return this.#firstOmitted === undefined || latestFirst({ key, modRevision }, this.#firstOmitted) < 0;
+    return (
+      this.#firstOmitted === undefined || latestFirst({ key, modRevision }, this.#firstOmitted) < 0
+    );
   }
 
   add(event: WatchEvent): void {

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { ByteString } from '@lockstep/client/protocol';
 import { Random } from '../base/random.ts';
 import { emptyBytes, isTombstone, noLease } from '../model.ts';
-import { latestOf, type Versions, appendVersion } from './key-history.ts';
+import { appendVersion, latestOf, type Versions } from './key-history.ts';
 import { KeyIndex } from './key-index.ts';
 import { nextVersion, tombstone } from './key-value.ts';
 

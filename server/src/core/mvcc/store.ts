@@ -1,7 +1,14 @@
 import type { ByteString, LeaseId } from '@lockstep/client/protocol';
 import { isTombstone, type KeyRange, type KeyValue, noLease } from '../model.ts';
 import { EventLog } from './event-log.ts';
-import { compactVersions, countOf, latestOf, liveAt, type Versions, appendVersion } from './key-history.ts';
+import {
+  appendVersion,
+  compactVersions,
+  countOf,
+  latestOf,
+  liveAt,
+  type Versions,
+} from './key-history.ts';
 import { KeyIndex } from './key-index.ts';
 import { keyBytes, versionBytes, type WriteOrigin } from './key-value.ts';
 import type { FrozenWalk } from './key-walk.ts';

@@ -1,5 +1,5 @@
 import type { Steps } from '../base/steps.ts';
-import { requiresExistingKey, keyValueMessage } from '../messages/requests.ts';
+import { keyValueMessage, requiresExistingKey } from '../messages/requests.ts';
 import {
   type Compare,
   emptyBytes,

@@ -250,7 +250,7 @@ test('thesis 6.4: a follower gets the read index from its leader', () => {
   assert.deepEqual(rig.reads, [{ context: 2, index: 5 }]);
 });
 
-test("thesis 3.10: the leader sends timeoutNow immediately if the transfer target is up to date", () => {
+test('thesis 3.10: the leader sends timeoutNow immediately if the transfer target is up to date', () => {
   const rig = leader();
   assert(rig.act((raft) => raft.transfer('2')));
   assert.deepEqual(

@@ -81,7 +81,7 @@ for (const [size, confirmations, committed] of quorums) {
   });
 }
 
-test('paper 5.3: acknowledgements of learners do not commit an entry', () => {
+test('paper 5.3: acknowledgments of learners do not commit an entry', () => {
   const rig = settledLeader({ learners: ['4', '5'] });
   rig.act((raft) => raft.propose(x, 1));
   rig.confirms('4', 2);

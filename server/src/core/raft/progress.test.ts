@@ -28,7 +28,7 @@ test('an acknowledged probe permits the next append and advances both indexes', 
   assert.deepEqual([progress.match, progress.next, progress.paused], [7, 8, false]);
 });
 
-test('an outdated acknowledgement is ignored', () => {
+test('an outdated acknowledgment is ignored', () => {
   const progress = replicating(7);
   assert(!progress.confirm(6));
   assert(!progress.confirm(7));

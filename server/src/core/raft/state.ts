@@ -149,7 +149,7 @@ export class RaftState {
     this.messagesBeforeWrite.push(this.#envelope(to, body, term));
   }
 
-  /** Sends a message that depends on durable state: votes and acknowledgements. `to` may be this member itself. */
+  /** Sends a message that depends on durable state: votes and acknowledgments. `to` may be this member itself. */
   sendAfterWrite(to: MemberId, body: Body, term = this.term): void {
     this.messagesAfterWrite.push(this.#envelope(to, body, term));
   }

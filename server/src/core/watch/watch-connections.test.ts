@@ -137,7 +137,7 @@ class Connection {
 
   #client(id: number): Client {
     const client = this.clients.get(id);
-    assert.ok(client !== undefined, `watch ${id} was cancelled`);
+    assert.ok(client !== undefined, `watch ${id} was canceled`);
     return client;
   }
 

@@ -128,7 +128,8 @@ export class WatchHub {
     }
     for (const [stream, byBatch] of deliveries) {
       if (!stream.accepts({ revision, part: 0 })) continue;
-      for (const [batch, { ids, watches }] of byBatch) stream.deliver(concatIds(ids), watches, batch);
+      for (const [batch, { ids, watches }] of byBatch)
+        stream.deliver(concatIds(ids), watches, batch);
     }
   }
 

@@ -49,7 +49,9 @@ function percentDecode(message: string): string {
 }
 
 /** @param error `reason` is OpenSSL's, such as "sslv3 alert bad certificate". */
-export function describeError(error: (Error & { code?: string; reason?: string }) | undefined): string {
+export function describeError(
+  error: (Error & { code?: string; reason?: string }) | undefined,
+): string {
   if (error === undefined) return 'the connection was lost';
   if (error.cause instanceof Error) return describeError(error.cause);
   if (error.code === 'ECONNREFUSED') return 'connection refused';

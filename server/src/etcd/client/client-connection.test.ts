@@ -175,25 +175,25 @@ test('GOAWAY ends the requests after its last stream, and the connection after t
 
 test('RST_STREAM ends one request', async (t) => {
   const { socket, connection } = await connect(t);
-  const [refused, cancelled, kept] = ['a', 'b', 'c'].map((text) => begin(connection, text));
+  const [refused, canceled, kept] = ['a', 'b', 'c'].map((text) => begin(connection, text));
   await socket.exchange();
   const resets = [reset(1, errorCodes.refusedStream), reset(3, errorCodes.cancel)];
   assert.deepEqual(textOf(await socket.exchange(...resets, trailers(5))), []);
   assert.equal(refused?.result?.code, grpcCodes.resourceExhausted);
-  assert.equal(cancelled?.result?.code, grpcCodes.unavailable);
+  assert.equal(canceled?.result?.code, grpcCodes.unavailable);
   // The server may have run the request.
-  assert.ok(!(cancelled?.result instanceof NotSentError));
+  assert.ok(!(canceled?.result instanceof NotSentError));
   assert.equal(kept?.result, null);
 });
 
-test('the client resets cancelled requests, but no finished ones', async (t) => {
+test('the client resets canceled requests, but no finished ones', async (t) => {
   const { socket, connection } = await connect(t);
   const responses = [new Response(), new Response()];
-  const [cancelled, finished] = responses.map((response) => connection.open(block, response));
+  const [canceled, finished] = responses.map((response) => connection.open(block, response));
   await socket.exchange();
-  const error = new GrpcError(grpcCodes.canceled, 'cancelled');
-  cancelled?.cancel(error);
-  cancelled?.cancel(error);
+  const error = new GrpcError(grpcCodes.canceled, 'canceled');
+  canceled?.cancel(error);
+  canceled?.cancel(error);
   assert.deepEqual(textOf(await socket.exchange()), ['reset 1']);
   assert.equal(responses[0]?.result, error);
   // The client completes its side of the stream.
@@ -310,7 +310,7 @@ test('answers that arrive while the process is busy keep the connection', async 
   assert.ok(response.isOpen);
 });
 
-test("a silent server with no free stream for a probe is pinged, but rarely", async (t) => {
+test('a silent server with no free stream for a probe is pinged, but rarely', async (t) => {
   const { socket, connection } = await connectAsking(t, [[settingIds.streamsMax, 1]]);
   let now = 0;
   t.mock.method(performance, 'now', () => now);

@@ -21,7 +21,7 @@ import {
 import { type HeaderBlock, HeaderBlocks, headerBytesMax } from '../http2/header-blocks.ts';
 import { ReceiveWindow } from '../http2/receive-window.ts';
 import { GrpcError, grpcCodes } from '../messages/status.ts';
-import { NotSentError, describeError } from './call-status.ts';
+import { describeError, NotSentError } from './call-status.ts';
 import {
   ClientStream,
   type StreamHost,
@@ -29,10 +29,10 @@ import {
   streamWindowBytes,
 } from './client-stream.ts';
 import { FrameWriter } from './frame-writer.ts';
+import { type CheckedConnection, LivenessCheck, TimeoutBackoff } from './liveness-check.ts';
 import { withPrefix } from './messages.ts';
 import { OpenStreams } from './open-streams.ts';
 import { SharedWindow } from './shared-window.ts';
-import { type CheckedConnection, TimeoutBackoff, LivenessCheck } from './liveness-check.ts';
 
 /** etcd disconnects clients that ping more often than every 5 s. */
 const pingEveryMs = 10_000;
@@ -365,7 +365,7 @@ export class ClientConnection {
   #settings(flags: number, id: number, payload: Buffer): void {
     const settings = settingsIn(flags, id, payload);
     if (settings === undefined) return;
-    // The acknowledgement must precede all frames that use the new settings.
+    // The acknowledgment must precede all frames that use the new settings.
     this.#writer.reply(frameOf(frameTypes.settings, frameFlags.ack, 0, 0));
     if (!this.#hasSettings) this.#streamsMax = Number.POSITIVE_INFINITY;
     this.#hasSettings = true;

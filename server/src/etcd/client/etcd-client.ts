@@ -23,8 +23,8 @@ import { ClientConnection } from './client-connection.ts';
 import { type ClientPorts, dial, type EtcdTls, urlOf } from './dialing.ts';
 import { endpointFaultOf, isLearnersRefusal } from './endpoint-faults.ts';
 import { EtcdStream } from './etcd-stream.ts';
-import { decodeAnswer, encodeRequest } from './messages.ts';
 import { TimeoutBackoff } from './liveness-check.ts';
+import { decodeAnswer, encodeRequest } from './messages.ts';
 import { callUnary } from './unary-call.ts';
 
 export type EtcdUser =
@@ -374,7 +374,10 @@ export class EtcdClient {
     return connected;
   }
 
-  #check(connected: EndpointConnection, checkMember: NonNullable<EtcdClientOptions['checkMember']>): void {
+  #check(
+    connected: EndpointConnection,
+    checkMember: NonNullable<EtcdClientOptions['checkMember']>,
+  ): void {
     const checked = this.#statusOf(connected, this.callTimeoutMs)
       .then((status) => {
         if (status.isLearner) {

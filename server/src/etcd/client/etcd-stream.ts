@@ -77,7 +77,7 @@ export class EtcdStream<Method extends DescMethod> {
   readonly #answers: AnswerQueue;
   readonly #stream: ClientStream;
   readonly #failed: (error: GrpcError) => void;
-  #isCancelled = false;
+  #isCanceled = false;
 
   /** @throws NotSentError if the connection is closed. */
   constructor(method: Method, connection: ClientConnection, options: EtcdStreamOptions) {
@@ -98,7 +98,7 @@ export class EtcdStream<Method extends DescMethod> {
 
   /** Cancels the call but keeps the connection. */
   cancel(): void {
-    this.#isCancelled = true;
+    this.#isCanceled = true;
     this.#reset();
   }
 
@@ -123,7 +123,7 @@ export class EtcdStream<Method extends DescMethod> {
         const messages = await this.#answers.take(this.#stream);
         if (messages.length === 0) break;
         for (const message of messages) {
-          if (!this.#isCancelled) yield decodeAnswer(this.#method, message);
+          if (!this.#isCanceled) yield decodeAnswer(this.#method, message);
         }
       }
     } finally {
@@ -132,6 +132,6 @@ export class EtcdStream<Method extends DescMethod> {
     }
     const { error } = this.#answers;
     if (error === undefined) return;
-    throw this.#isCancelled ? error : this.fail(error);
+    throw this.#isCanceled ? error : this.fail(error);
   }
 }

@@ -14,7 +14,7 @@ import {
  * Buffered frames are flushed at this size, without waiting for the event loop iteration to end.
  */
 const writeBytesMax = 256 * 1024;
-/** Limit on acknowledgements that a server causes but does not read. */
+/** Limit on acknowledgments that a server causes but does not read. */
 const unreadRepliesMax = 10_000;
 
 /** A size update of the dynamic table to 0 (RFC 7541, 6.3). */
@@ -53,7 +53,7 @@ export class FrameWriter {
     }
   }
 
-  /** Adds an acknowledgement. @throws Http2Error if the server does not read the earlier ones. */
+  /** Adds an acknowledgment. @throws Http2Error if the server does not read the earlier ones. */
   reply(frame: Buffer): void {
     this.#unreadReplies++;
     if (this.#unreadReplies > unreadRepliesMax) {

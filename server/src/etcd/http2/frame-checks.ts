@@ -3,7 +3,7 @@ import { errorCodes, frameFlags, Http2Error, settingIds, windowMax } from './fra
 export type Setting = readonly [id: number, value: number];
 
 /**
- * Returns the settings in a SETTINGS frame; undefined if the frame is an acknowledgement.
+ * Returns the settings in a SETTINGS frame; undefined if the frame is an acknowledgment.
  * @throws Http2Error if the frame or a setting is invalid.
  */
 export function settingsIn(flags: number, stream: number, payload: Buffer): Setting[] | undefined {

@@ -84,7 +84,8 @@ function headersOf(
     }
     if (forbiddenChars.test(value)) return undefined;
     if (before === undefined) headers[name] = value;
-    else if (!singleValued.has(name)) headers[name] = before + (name === 'cookie' ? '; ' : ', ') + value;
+    else if (!singleValued.has(name))
+      headers[name] = before + (name === 'cookie' ? '; ' : ', ') + value;
   }
   return headers;
 }

@@ -26,7 +26,7 @@ export interface Http2ConnectionOptions {
   readonly streamsMax: number;
   /** Called for each request. Must call {@link Http2Stream.read} synchronously. */
   request(stream: Http2Stream): void;
-  /** Called when the client sends a PING, after the acknowledgement. */
+  /** Called when the client sends a PING, after the acknowledgment. */
   pinged(): void;
   /** Called once, when the connection and all its streams are closed. */
   closed(): void;
@@ -326,7 +326,7 @@ export class Http2Connection {
     if (this.#settingsCount > settingsMax) {
       throw new Http2Error(errorCodes.enhanceYourCalm, 'the client sent too many SETTINGS frames');
     }
-    // The acknowledgement must precede all frames that use the new settings.
+    // The acknowledgment must precede all frames that use the new settings.
     this.#sender.add(frameOf(frameTypes.settings, frameFlags.ack, 0, 0));
     let window = this.#sender.streamWindow;
     for (const [id, value] of settings) {

@@ -38,7 +38,9 @@ export class Sender {
   #queue: (Buffer | WriteCallback)[] = [];
   /** Bytes of the queue and of the write in progress. */
   #unsentBytes = 0;
-  #write: { readonly bytes: number; readonly taken: WriteCallback[]; readonly since: number } | undefined;
+  #write:
+    | { readonly bytes: number; readonly taken: WriteCallback[]; readonly since: number }
+    | undefined;
   #isClosed = false;
   #isDue = false;
   #isWidened = false;

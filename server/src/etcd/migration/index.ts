@@ -1,6 +1,7 @@
 /** Migrations from etcd or Lockstep, used by the CLI. */
 export type { EtcdTls } from '../client/dialing.ts';
 export type { EtcdClientOptions, EtcdUser } from '../client/etcd-client.ts';
+export { SideError, SilentError } from './cluster-client.ts';
 export {
   MigrationError,
   type MigrationEvent,
@@ -10,4 +11,3 @@ export {
 export { markerPrefix } from './marker.ts';
 export { type LockHandling, Migration, type MigrationOptions } from './migration.ts';
 export { hasOtherKeys } from './other-keys.ts';
-export { SideError, SilentError } from './cluster-client.ts';

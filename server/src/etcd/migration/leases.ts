@@ -1,7 +1,7 @@
 import { Lease, type LeaseTimeToLiveResponse } from '../gen/rpc_pb.ts';
 import { GrpcError, grpcCodes } from '../messages/status.ts';
+import { type ClusterClient, pauseOrThrow } from './cluster-client.ts';
 import type { Operation } from './marker.ts';
-import { pauseOrThrow, type ClusterClient } from './cluster-client.ts';
 
 /** Operations per transaction; must be below the limit of 128. */
 const detachBatchSize = 120;
@@ -184,7 +184,8 @@ export class Leases {
         if (TTL < 0n) {
           ended++;
           await this.#revoke(id);
-        } else if (2n * TTL >= grantedTTL || endOf(TTL) > endedAt + renewalMarginMs) renewed.push(id);
+        } else if (2n * TTL >= grantedTTL || endOf(TTL) > endedAt + renewalMarginMs)
+          renewed.push(id);
         else await this.#regrant(id, TTL || 1n);
       }
     }

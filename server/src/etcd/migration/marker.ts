@@ -5,8 +5,8 @@ import type { KeyValue } from '../gen/kv_pb.ts';
 import type { RequestOpSchema } from '../gen/rpc_pb.ts';
 import { Compare_CompareResult, Compare_CompareTarget, KV } from '../gen/rpc_pb.ts';
 import { arrayOf } from '../messages/scalars.ts';
-import { MigrationError } from './events.ts';
 import type { ClusterClient } from './cluster-client.ts';
+import { MigrationError } from './events.ts';
 
 export type Operation = MessageInitShape<typeof RequestOpSchema>;
 
@@ -24,7 +24,7 @@ export interface MarkerState {
 }
 
 interface MarkerValue extends MarkerState {
-  /** Id of the last request, by which the request is recognised if its response was lost. */
+  /** Id of the last request, by which the request is recognized if its response was lost. */
   readonly request: string;
 }
 

@@ -3,6 +3,7 @@ import { type ByteString, isQueueKeyOf } from '@lockstep/client/protocol';
 import type { KeyRange } from '../../core/model.ts';
 import { EtcdClient, type EtcdClientOptions } from '../client/etcd-client.ts';
 import { inBatches } from './batches.ts';
+import { ClusterClient, rangeOfPrefix, SideError } from './cluster-client.ts';
 import {
   type Comparison,
   MigrationError,
@@ -12,9 +13,8 @@ import {
 } from './events.ts';
 import { Leases } from './leases.ts';
 import { isMarker, Marker } from './marker.ts';
-import { OvertakenError, RangeCursor, type Pair } from './range-cursor.ts';
-import { firstLead, leadMin, leadMax, raiseByWriting } from './revision-lead.ts';
-import { rangeOfPrefix, ClusterClient, SideError } from './cluster-client.ts';
+import { OvertakenError, type Pair, RangeCursor } from './range-cursor.ts';
+import { firstLead, leadMax, leadMin, raiseByWriting } from './revision-lead.ts';
 import { TargetGuard } from './target-guard.ts';
 import { TargetWriter } from './target-writer.ts';
 import { bytesOfItem, type Change, WatchFeed } from './watch-feed.ts';

@@ -2,8 +2,8 @@ import type { ByteString } from '@lockstep/client/protocol';
 import { EtcdClient, type EtcdClientOptions } from '../client/etcd-client.ts';
 import { KV } from '../gen/rpc_pb.ts';
 import { arrayOf } from '../messages/scalars.ts';
+import { ClusterClient, rangeOfPrefix } from './cluster-client.ts';
 import { markerPrefix } from './marker.ts';
-import { rangeOfPrefix, ClusterClient } from './cluster-client.ts';
 
 /** Returns true if the target has keys outside the prefix. @throws SideError, SilentError (rejects). */
 export async function hasOtherKeys(

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ByteString } from '@lockstep/client/protocol';
+import { type ClusterClient, rangeOfPrefix } from './cluster-client.ts';
 import { RangeCursor } from './range-cursor.ts';
-import { rangeOfPrefix, type ClusterClient } from './cluster-client.ts';
 
 const mebibyte = 1024 * 1024;
 
@@ -28,8 +28,12 @@ class SmallThenLarge {
 
 test('the size of a page is limited when large values follow many small values', async () => {
   const store = new SmallThenLarge();
-  // `Pages` calls no other method of `Side`.
-  const pages = new RangeCursor(store as unknown as ClusterClient, rangeOfPrefix('' as ByteString), 1);
+  // `RangeCursor` calls no other method of `ClusterClient`.
+  const pages = new RangeCursor(
+    store as unknown as ClusterClient,
+    rangeOfPrefix('' as ByteString),
+    1,
+  );
   let pairs = 0;
   await pages.next(() => ++pairs < 0);
   assert.equal(pairs, 20_000);

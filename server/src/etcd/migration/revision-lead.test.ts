@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ByteString } from '@lockstep/client/protocol';
 import { KV } from '../gen/rpc_pb.ts';
+import type { ClusterClient } from './cluster-client.ts';
 import type { MigrationEvent } from './events.ts';
 import { raiseByWriting } from './revision-lead.ts';
-import type { ClusterClient } from './cluster-client.ts';
 
 test('raising the revision of etcd by writes reports progress', async () => {
   let revision = 100;

@@ -2,8 +2,8 @@ import type { ByteString } from '@lockstep/client/protocol';
 import { KV } from '../gen/rpc_pb.ts';
 import { arrayOf } from '../messages/scalars.ts';
 import { GrpcError, grpcCodes } from '../messages/status.ts';
-import { MigrationError, type MigrationEvent } from './events.ts';
 import type { ClusterClient } from './cluster-client.ts';
+import { MigrationError, type MigrationEvent } from './events.ts';
 
 /** The target is raised again when its revision is less than this above the source's revision. */
 export const leadMin = 5_000;

@@ -1,7 +1,7 @@
 import type { KeyRange } from '../../core/model.ts';
+import type { ClusterClient } from './cluster-client.ts';
 import { isMarker } from './marker.ts';
 import { RangeCursor } from './range-cursor.ts';
-import type { ClusterClient } from './cluster-client.ts';
 import { type Change, WatchFeed } from './watch-feed.ts';
 
 /** Limit of recorded changes. A message names only one of them. */

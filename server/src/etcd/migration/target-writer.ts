@@ -2,11 +2,11 @@ import { type ByteString, errorTable } from '@lockstep/client/protocol';
 import { KV } from '../gen/rpc_pb.ts';
 import { arrayOf } from '../messages/scalars.ts';
 import { GrpcError, grpcCodes } from '../messages/status.ts';
+import type { ClusterClient } from './cluster-client.ts';
 import { MigrationError, textOf } from './events.ts';
 import type { Leases } from './leases.ts';
 import type { Marker, Operation } from './marker.ts';
 import type { Pair } from './range-cursor.ts';
-import type { ClusterClient } from './cluster-client.ts';
 
 /** A transaction may have 128 operations, including the update of the marker. */
 const operationsMax = 120;

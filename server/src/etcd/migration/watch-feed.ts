@@ -7,8 +7,8 @@ import { Event_EventType as EventType } from '../gen/kv_pb.ts';
 import { Watch, type WatchResponse } from '../gen/rpc_pb.ts';
 import { arrayOf, bytesOf } from '../messages/scalars.ts';
 import { GrpcError } from '../messages/status.ts';
-import type { Pair } from './range-cursor.ts';
 import type { ClusterClient } from './cluster-client.ts';
+import type { Pair } from './range-cursor.ts';
 
 export type Change =
   | ({ readonly type: 'put' } & Pair)

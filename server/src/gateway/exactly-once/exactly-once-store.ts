@@ -17,10 +17,10 @@ import type {
 import { isReadOnly } from '../../store.ts';
 import type { ClientRecords } from './client-records.ts';
 import { isClientId } from './client-records.ts';
-import { reconstructReplies } from './reconstruct-replies.ts';
 import { ExactlyOnceWrites } from './exactly-once-writes.ts';
-import { receiptAt, receiptPut } from './receipts.ts';
 import { NonTxnWrites } from './non-txn-writes.ts';
+import { receiptAt, receiptPut } from './receipts.ts';
+import { reconstructReplies } from './reconstruct-replies.ts';
 import { checkUserLease, checkUserPut, receiptPrefix, userRange, userTxn } from './user-keys.ts';
 import type { Writer } from './writer.ts';
 

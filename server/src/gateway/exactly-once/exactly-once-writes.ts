@@ -18,17 +18,17 @@ import type {
 } from '../../store.ts';
 import { isDenied } from '../errors.ts';
 import { type ClientRecords, clientTtl } from './client-records.ts';
-import { readAt } from './reconstruct-replies.ts';
 import {
   clientKey,
   clientPut,
   deleteAcknowledged,
-  isNew,
   encodeSortable,
+  isNew,
   ownerKey,
   ownerPut,
   receiptKey,
 } from './receipts.ts';
+import { readAt } from './reconstruct-replies.ts';
 import { receiptPrefix } from './user-keys.ts';
 import type { Writer } from './writer.ts';
 
@@ -102,7 +102,8 @@ export class ExactlyOnceWrites {
         const grant = { id: this.#clients.newId(), ttl: clientTtl };
         return (await this.#store.run('lease.grant', grant)).id;
       } catch (error) {
-        if (!(error instanceof TableError && error.code === 'lease_exists')) throw explainNoSpace(error);
+        if (!(error instanceof TableError && error.code === 'lease_exists'))
+          throw explainNoSpace(error);
       }
     }
   }

@@ -19,10 +19,10 @@ import type {
   Stamped,
   Store,
 } from '../../store.ts';
-import { readAt } from './reconstruct-replies.ts';
-import { probeLease } from './lease-probe.ts';
 import type { ExactlyOnceWrites, WriteOutcome } from './exactly-once-writes.ts';
+import { probeLease } from './lease-probe.ts';
 import { putOf, receiptKey, receiptPut } from './receipts.ts';
+import { readAt } from './reconstruct-replies.ts';
 
 /**
  * Runs the exactly-once writes that cannot be part of an etcd transaction. The receipt is written

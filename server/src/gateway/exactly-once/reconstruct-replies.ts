@@ -99,7 +99,11 @@ async function readAll(
   }
 }
 
-function builderOf(operations: readonly TxnOperation[], at: number, revision: number): ReplyBuilder {
+function builderOf(
+  operations: readonly TxnOperation[],
+  at: number,
+  revision: number,
+): ReplyBuilder {
   const operation = operations[at];
   switch (operation?.type) {
     case 'put': {

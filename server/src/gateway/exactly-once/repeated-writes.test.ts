@@ -112,7 +112,11 @@ const sent: fc.Arbitrary<Sent> = fc.record({
   repeats: fc.array(fc.nat(3), { maxLength: 2 }),
 });
 
-async function send(store: ExactlyOnceStore, { type, request }: Write, once: Once): Promise<object> {
+async function send(
+  store: ExactlyOnceStore,
+  { type, request }: Write,
+  once: Once,
+): Promise<object> {
   switch (type) {
     case 'put':
       return store.run('kv.put', request, { once });

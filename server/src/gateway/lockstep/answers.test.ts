@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { TableError } from '@lockstep/client/protocol';
-import { rewriteMemberList, errorOf } from './answers.ts';
+import { errorOf, rewriteMemberList } from './answers.ts';
 
 test('the error of a member keeps its code, message and details', () => {
   const error = new TableError('compacted', 'too old', { compactRevision: 7 });

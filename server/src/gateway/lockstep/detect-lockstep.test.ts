@@ -29,7 +29,7 @@ const answers = {
 } as const;
 
 for (const [server, [expected, status, body]] of Object.entries(answers)) {
-  test(`${server} is recognised as ${expected}`, async (t) => {
+  test(`${server} is recognized as ${expected}`, async (t) => {
     const url = await serve(t, (stream) => {
       stream.respond({ ':status': Number(status) });
       stream.end(body);
@@ -45,7 +45,7 @@ test('an etcd that resets the request is no Lockstep member, but a busy server m
   assert.equal(await isLockstepMember(busy, undefined), undefined);
 });
 
-test('a server that closes the connection is not recognised', async (t) => {
+test('a server that closes the connection is not recognized', async (t) => {
   const url = await serve(t, (stream) => stream.session?.destroy());
   assert.equal(await isLockstepMember(url, undefined), undefined);
 });

@@ -250,7 +250,7 @@ test('the leadership is moved by the leader, at any endpoint', async (t) => {
   assert.equal(result.header.memberId, 'b');
 });
 
-test("a response waits until the client can accept it", async (t) => {
+test('a response waits until the client can accept it', async (t) => {
   const member = await ScriptedMember.start(t, 'a');
   const { members } = open(t, [member]);
   const events: string[] = [];
@@ -269,7 +269,7 @@ test("a response waits until the client can accept it", async (t) => {
   assert.deepEqual(events, ['true false', 'true true']);
 });
 
-test("the gateway detects members that were rolled back, and reports how far it knows their terms", async (t) => {
+test('the gateway detects members that were rolled back, and reports how far it knows their terms', async (t) => {
   const first = { term: 10, revision: 2 };
   const member = await ScriptedMember.start(t, 'a', {
     historyId: '5',

@@ -18,7 +18,7 @@ import type { ResponseBudget } from '../../service/service.ts';
 import type { BackupOptions, History, SnapshotStream } from '../../store.ts';
 import { hasCode } from '../errors.ts';
 import { tokenOf } from '../tokens.ts';
-import { rewriteMemberList, errorOf } from './answers.ts';
+import { errorOf, rewriteMemberList } from './answers.ts';
 import { MemberConnection } from './member-connection.ts';
 import type { MemberLink } from './member-link.ts';
 import { LostCallError, MemberRequests, MemberSnapshot, textOf } from './member-requests.ts';

@@ -13,8 +13,13 @@ import type {
 import type { Upstream } from '../calls.ts';
 import { hasCode, isDenied } from '../errors.ts';
 import { userRange } from '../exactly-once/user-keys.ts';
-import { bypassesEtcdAuth, isCheckedByEtcd, type RequiredPermissions, requiredPermissions } from './required-permissions.ts';
 import type { PermissionProbes } from './permission-probes.ts';
+import {
+  bypassesEtcdAuth,
+  isCheckedByEtcd,
+  type RequiredPermissions,
+  requiredPermissions,
+} from './required-permissions.ts';
 
 /** Checking a lease reads all its keys, so the result is cached for this long. */
 const leaseCheckMs = 60_000;

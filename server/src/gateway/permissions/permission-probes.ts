@@ -32,7 +32,8 @@ export class PermissionProbes {
   /** Returns the index of the first permission that the user lacks, or -1. */
   async firstMissing(permissions: readonly KeyPermission[]): Promise<number> {
     if (permissions.length === 0) return -1;
-    if (permissions.length <= limits.txnOperationsMax && (await this.#hasAll(permissions))) return -1;
+    if (permissions.length <= limits.txnOperationsMax && (await this.#hasAll(permissions)))
+      return -1;
     if (permissions.length === 1) return 0;
     const half = permissions.length >> 1;
     const first = await this.firstMissing(permissions.slice(0, half));

@@ -23,7 +23,10 @@ export interface RequiredPermissions {
 }
 
 /** Returns the permissions that a Lockstep member would check, in the same order. */
-export function requiredPermissions<Name extends StoreMethod>(name: Name, request: RequestOf<Name>): RequiredPermissions {
+export function requiredPermissions<Name extends StoreMethod>(
+  name: Name,
+  request: RequestOf<Name>,
+): RequiredPermissions {
   const needs = { keys: [] as KeyPermission[], leases: new Set<LeaseId>(), root: false };
   const recorder: Caller = {
     name: '',
@@ -38,7 +41,7 @@ export function requiredPermissions<Name extends StoreMethod>(name: Name, reques
     return true;
   };
   const rule: AccessRule<Name> = rules[name];
-  rule.authorise(recorder, request, { mayUseLease });
+  rule.authorize(recorder, request, { mayUseLease });
   return needs;
 }
 
@@ -46,7 +49,11 @@ export function requiredPermissions<Name extends StoreMethod>(name: Name, reques
  * Returns whether every etcd version checks all the key permissions that a request needs. Many
  * check nothing in a nested transaction, and never check read permission for a put.
  */
-export function isCheckedByEtcd(name: StoreMethod, request: object, isExactlyOnce: boolean): boolean {
+export function isCheckedByEtcd(
+  name: StoreMethod,
+  request: object,
+  isExactlyOnce: boolean,
+): boolean {
   if (name === 'kv.put') return requiredPermissions(name, request as PutRequest).keys.length === 1;
   if (name !== 'kv.txn') return true;
   const txn = request as TxnRequest;

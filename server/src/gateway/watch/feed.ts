@@ -5,8 +5,8 @@ import { GrpcError } from '../../etcd/messages/status.ts';
 import type { Clock } from '../../ports.ts';
 import type { UpstreamUser } from '../../service/caller.ts';
 import type { UpstreamCalls } from '../calls.ts';
-import type { RestoreDetector } from '../restore-detector.ts';
 import { isRefusal } from '../errors.ts';
+import type { RestoreDetector } from '../restore-detector.ts';
 import type { DeliveryQueue } from './delivery-queue.ts';
 import type { GatewayWatch, WatchFeed, WatchOwner } from './gateway-watch.ts';
 import type { LogMemory } from './log-memory.ts';
@@ -245,7 +245,7 @@ export class Feed implements WatchFeed {
       case 'compacted':
         this.#endCompacted(item.compactRevision);
         return false;
-      case 'cancelled':
+      case 'canceled':
         this.#owner.refused();
         return false;
     }

@@ -6,7 +6,7 @@ import type { DeliveryQueue } from './delivery-queue.ts';
 import { GatewayWatch, type WatchOwner } from './gateway-watch.ts';
 import type { Topic } from './topic.ts';
 
-/** A {@link WatchStream} whose watches each have a user, whom the cluster authorises. */
+/** A {@link WatchStream} whose watches each have a user, whom the cluster authorizes. */
 export interface UpstreamWatchStream extends Omit<WatchStream, 'create'> {
   /**
    * Resolves when {@link create} can be called for this request.

@@ -13,7 +13,7 @@ const anyKey: KeyRange = { key: '\0' as KeyRange['key'], rangeEnd: emptyBytes };
 type CheckResult = 'permitted' | 'denied' | 'token refused';
 
 /** Rejects if the user may not read the ranges. */
-export type AuthoriseRanges = (
+export type AuthorizeRanges = (
   user: UpstreamUser | undefined,
   ranges: readonly KeyRange[],
 ) => Promise<void>;
@@ -23,12 +23,12 @@ export type AuthoriseRanges = (
  * checks both only when a watch is created.
  */
 export class PermissionChecks {
-  readonly #authorise: AuthoriseRanges;
+  readonly #authorize: AuthorizeRanges;
   readonly #refused = new Set<Topic>();
   #isChecking = false;
 
-  constructor(authorise: AuthoriseRanges) {
-    this.#authorise = authorise;
+  constructor(authorize: AuthorizeRanges) {
+    this.#authorize = authorize;
   }
 
   /** Checks all topics, unless the previous check of all still runs. */
@@ -86,7 +86,7 @@ export class PermissionChecks {
     ranges: readonly KeyRange[],
   ): Promise<CheckResult | undefined> {
     try {
-      await this.#authorise(user, ranges);
+      await this.#authorize(user, ranges);
       return 'permitted';
     } catch (error) {
       const code = error instanceof TableError ? error.code : undefined;

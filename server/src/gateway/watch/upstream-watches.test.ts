@@ -360,7 +360,7 @@ function rigWithTokens() {
   const invalid = new Set<string>();
   const checked = new Map<string, number>();
   const rig = new Rig({
-    authorise: async (user) => {
+    authorize: async (user) => {
       const token = user?.token ?? '';
       checked.set(token, (checked.get(token) ?? 0) + 1);
       if (invalid.has(token)) throw new TableError('invalid_auth_token');
@@ -424,7 +424,7 @@ test('a check costs one request for each token and one for each set of ranges', 
 test('watches without a user end when authentication is enabled', async () => {
   let isEnabled = false;
   const rig = new Rig({
-    authorise: async () => {
+    authorize: async () => {
       if (isEnabled) throw new TableError('user_name_empty');
     },
   });

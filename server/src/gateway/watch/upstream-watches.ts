@@ -1,5 +1,5 @@
 import { type ByteString, TableError } from '@lockstep/client/protocol';
-import { type KeySpan, spanOf, mergeSpans } from '../../core/key-spans.ts';
+import { type KeySpan, mergeSpans, spanOf } from '../../core/key-spans.ts';
 import { watchMessage } from '../../core/messages/requests.ts';
 import type { KeyRange, WatchRequest, WatchSink } from '../../core/model.ts';
 import { KV } from '../../etcd/gen/rpc_pb.ts';
@@ -8,16 +8,16 @@ import { GrpcError } from '../../etcd/messages/status.ts';
 import type { Cancel, Clock } from '../../ports.ts';
 import type { UpstreamUser } from '../../service/caller.ts';
 import type { UpstreamCalls } from '../calls.ts';
-import type { RestoreDetector } from '../restore-detector.ts';
 import { hasCode } from '../errors.ts';
 import { userRange } from '../exactly-once/user-keys.ts';
+import type { RestoreDetector } from '../restore-detector.ts';
 import { DeliveryQueue } from './delivery-queue.ts';
 import { FreshRevision } from './fresh-revision.ts';
 import type { UpstreamWatchStream } from './gateway-stream.ts';
 import { GatewayStream, type StreamHost } from './gateway-stream.ts';
 import { LogMemory } from './log-memory.ts';
-import { RevisionBatches } from './revision-batches.ts';
 import { PermissionChecks } from './permission-checks.ts';
+import { RevisionBatches } from './revision-batches.ts';
 import { Topic, type TopicSetup } from './topic.ts';
 import { WatchCall } from './watch-call.ts';
 
@@ -35,7 +35,7 @@ export interface UpstreamWatchesOptions {
   /** Returns the revision of the cluster with one cheap request, which concurrent callers share. */
   currentRevision(): Promise<number>;
   /** Rejects with `permission_denied` or `invalid_auth_token` if the user may not read the ranges. */
-  authorise(user: UpstreamUser | undefined, ranges: readonly KeyRange[]): Promise<void>;
+  authorize(user: UpstreamUser | undefined, ranges: readonly KeyRange[]): Promise<void>;
   /**
    * Returns the part of a range that clients may see. The default excludes the receipts of
    * exactly-once writes.
@@ -83,7 +83,7 @@ export class UpstreamWatches {
     this.#options = options;
     const { calls, clock, history } = options;
     this.#revision = new FreshRevision(() => options.currentRevision());
-    this.#permissions = new PermissionChecks((user, ranges) => options.authorise(user, ranges));
+    this.#permissions = new PermissionChecks((user, ranges) => options.authorize(user, ranges));
     const batches = new RevisionBatches();
     this.#queue = new DeliveryQueue(clock, batches);
     const memory = new LogMemory({
@@ -186,7 +186,7 @@ export class UpstreamWatches {
 
   async #prepare(request: WatchRequest, user: UpstreamUser | undefined): Promise<void> {
     const ranges = this.#rangesOf(request);
-    await Promise.all([this.#currentRevision(), this.#options.authorise(user, ranges)]);
+    await Promise.all([this.#currentRevision(), this.#options.authorize(user, ranges)]);
     // The logs of the feeds may belong to an earlier history.
     await this.#options.history.confirm(user);
     const topic = this.#topicOf(request, user);

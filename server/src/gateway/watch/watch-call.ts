@@ -29,7 +29,7 @@ export interface CallPlan extends TopicPlan {
  * A watch is paused by canceling it, and recreated once its buffered events are consumed. The
  * states track what the member has confirmed.
  */
-type PauseState = 'cancelling' | 'cancelled' | 'creating';
+type PauseState = 'canceling' | 'canceled' | 'creating';
 
 export type CallItem =
   | { readonly type: 'created' }
@@ -44,8 +44,8 @@ export type CallItem =
   /** An event arrived after later ones. */
   | { readonly type: 'late'; readonly revision: number }
   | { readonly type: 'compacted'; readonly compactRevision: number }
-  /** The cluster refused or cancelled a watch, for instance because of a missing permission. */
-  | { readonly type: 'cancelled'; readonly reason: string };
+  /** The cluster refused or canceled a watch, for instance because of a missing permission. */
+  | { readonly type: 'canceled'; readonly reason: string };
 
 /** The watches of a feed in one call to a member. */
 export class WatchCall {
@@ -138,8 +138,8 @@ export class WatchCall {
     const revision = Number(answer.header?.revision ?? 0n);
     const watch = Number(answer.watchId) - 1;
     if (answer.canceled) {
-      if (this.#paused.get(watch) === 'cancelling') return this.#confirmPause(watch);
-      if (answer.compactRevision === 0n) return { type: 'cancelled', reason: answer.cancelReason };
+      if (this.#paused.get(watch) === 'canceling') return this.#confirmPause(watch);
+      if (answer.compactRevision === 0n) return { type: 'canceled', reason: answer.cancelReason };
       return { type: 'compacted', compactRevision: Number(answer.compactRevision) };
     }
     if (answer.created) return this.#created(watch, revision);
@@ -189,13 +189,13 @@ export class WatchCall {
   /** A member confirms the progress of the other watches only when all remaining watches have caught up. */
   #pause(watch: number): void {
     if (this.#paused.has(watch)) return;
-    this.#paused.set(watch, 'cancelling');
+    this.#paused.set(watch, 'canceling');
     const value = { watchId: BigInt(watch + 1) };
     this.#stream.send({ requestUnion: { case: 'cancelRequest', value } });
   }
 
   #confirmPause(watch: number): CallItem {
-    this.#paused.set(watch, 'cancelled');
+    this.#paused.set(watch, 'canceled');
     return this.#takeRevisions();
   }
 
@@ -210,7 +210,7 @@ export class WatchCall {
   #takeRevisions(isNotification = false): CallItem {
     const revisions = this.#merger.take();
     for (const [watch, pause] of this.#paused) {
-      if (pause !== 'cancelled' || this.#merger.waitingBytes(watch) > 0) continue;
+      if (pause !== 'canceled' || this.#merger.waitingBytes(watch) > 0) continue;
       this.#paused.set(watch, 'creating');
       this.#create(watch, this.#merger.nextOf(watch));
     }

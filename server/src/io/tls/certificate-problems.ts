@@ -19,7 +19,10 @@ export interface CertProblem {
 
 export type Validity = Pick<X509Certificate, 'validFrom' | 'validTo'>;
 
-export function certProblemsOf(certificate: X509Certificate, purpose: Purpose | undefined): CertProblem[] {
+export function certProblemsOf(
+  certificate: X509Certificate,
+  purpose: Purpose | undefined,
+): CertProblem[] {
   return [
     validityProblem(certificate),
     purpose && nameProblem(certificate, purpose.host),

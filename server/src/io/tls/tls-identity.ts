@@ -2,15 +2,15 @@ import { constants, type X509Certificate } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { createSecureContext, type SecureContextOptions, type TLSSocket } from 'node:tls';
 import { messageOf } from '@lockstep/client/internal/base';
+import { type AllowedNames, nameRefusal } from './certificate-names.ts';
 import {
   type CertProblem,
-  firstToExpireOf,
   certProblemsOf,
+  firstToExpireOf,
   type Purpose,
-  validityProblem,
   type Validity,
+  validityProblem,
 } from './certificate-problems.ts';
-import { type AllowedNames, nameRefusal } from './certificate-names.ts';
 import { certificatesIn, checkKeyPair, readFileOf, readTextOf } from './pem-files.ts';
 import {
   isRevoked,

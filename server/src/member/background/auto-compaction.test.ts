@@ -118,7 +118,7 @@ describe('compaction at the history limit', () => {
     assert.deepEqual([at(500, full), at(700, roomy), at(700, full)], [700, undefined, 800]);
   });
 
-  test("proposes again immediately if too little memory was freed", () => {
+  test('proposes again immediately if too little memory was freed', () => {
     const auto = compaction({ retentionTicks: 1_000_000, everyTicks: 3_000 });
     const at = (compactRevision: number, sweptRevision: number) =>
       auto.tick({ revision: 900, compactRevision, sweptRevision, ...full });

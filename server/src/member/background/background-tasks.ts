@@ -6,8 +6,8 @@ import type { Applied, Machine } from '../../core/machine.ts';
 import type { MemberOptions } from '../options.ts';
 import { RevisionWaits } from '../revision-waits.ts';
 import { type CompactionEvents, Compactions } from './compactions.ts';
-import { HashChecks, type HashResult } from './hash-checks.ts';
 import { DeferredWrites } from './deferred-writes.ts';
+import { HashChecks, type HashResult } from './hash-checks.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
 
 /** Sweeping this many revisions takes well under a millisecond. */
@@ -223,8 +223,10 @@ export class BackgroundTasks {
     // The alarm table creates a new array for each change.
     if (alarms === before) return;
     this.#alarms = alarms;
-    for (const alarm of alarms) if (!hasAlarm(before, alarm)) this.#events.reports.alarmRaised(alarm);
-    for (const alarm of before) if (!hasAlarm(alarms, alarm)) this.#events.reports.alarmCleared(alarm);
+    for (const alarm of alarms)
+      if (!hasAlarm(before, alarm)) this.#events.reports.alarmRaised(alarm);
+    for (const alarm of before)
+      if (!hasAlarm(alarms, alarm)) this.#events.reports.alarmCleared(alarm);
   }
 
   replaceMachine(machine: Machine): void {

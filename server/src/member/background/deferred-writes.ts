@@ -31,7 +31,8 @@ export class DeferredWrites {
   }
 
   expire(tick: number): void {
-    while ((this.#queue[0]?.deadlineTick ?? Infinity) <= tick) this.#queue.shift()?.refuse(busyError());
+    while ((this.#queue[0]?.deadlineTick ?? Infinity) <= tick)
+      this.#queue.shift()?.refuse(busyError());
   }
 }
 

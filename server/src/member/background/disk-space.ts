@@ -194,7 +194,10 @@ export class DiskSpace {
 
   #announceChange(): void {
     const bytes = Math.max(0, this.snapshotBytesMax);
-    const [less, more] = [Math.min(bytes, this.#announcedBytes), Math.max(bytes, this.#announcedBytes)];
+    const [less, more] = [
+      Math.min(bytes, this.#announcedBytes),
+      Math.max(bytes, this.#announcedBytes),
+    ];
     if (less >= (1 - announceThreshold) * more) return;
     this.#announcedBytes = bytes;
     this.#host.links.announce();
@@ -203,7 +206,8 @@ export class DiskSpace {
   /** Must be called only between two commands. */
   step(): void {
     const { wal } = this.#host;
-    const hasGrown = wal.appendedBytes - this.#measuredAtLogBytes >= this.#capacity.segmentBytes / 4;
+    const hasGrown =
+      wal.appendedBytes - this.#measuredAtLogBytes >= this.#capacity.segmentBytes / 4;
     if (hasGrown || this.#wasWorking !== this.#isWorking) this.#measure();
     const remedy = this.#fitsSegments(segmentsLeft.reclaim) ? 'none' : this.#remedy();
     if (remedy === 'removeOlder') this.#removeOlder();

@@ -58,7 +58,11 @@ export class HashChecks {
    * Hashes the current state; concurrent calls share the result. Calls back with undefined if the state is
    * replaced.
    */
-  hash(appliedIndex: number, machine: Machine, done: (taken: HashResult | undefined) => void): void {
+  hash(
+    appliedIndex: number,
+    machine: Machine,
+    done: (taken: HashResult | undefined) => void,
+  ): void {
     this.#callers.push(done);
     if (this.#hashing !== undefined) return;
     const image = machine.image();

@@ -36,7 +36,7 @@ function ticks(count: number, leads = true): void {
   for (let tick = 0; tick < count; tick++) keeper.tick(leads);
 }
 
-test("the first renewal is proposed immediately, and later ones in that tick are batched for the next", () => {
+test('the first renewal is proposed immediately, and later ones in that tick are batched for the next', () => {
   for (const id of ['1', '2', '3']) table.grant({ id, ttl: 5 });
   const ttls: number[] = [];
   const renew = (id: string) => keeper.renew(id, (_error, ttl) => ttls.push(ttl));

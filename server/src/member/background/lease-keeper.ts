@@ -7,7 +7,11 @@ import type { Outcome } from '../proposals.ts';
 type Propose = (command: Command, done: (outcome: Outcome) => void) => void;
 
 /** Called with the new TTL in seconds, or 0 if the lease does not exist. */
-export type RenewCallback = (error: ErrorCode | undefined, ttl: number, at: Outcome | undefined) => void;
+export type RenewCallback = (
+  error: ErrorCode | undefined,
+  ttl: number,
+  at: Outcome | undefined,
+) => void;
 
 /** These limit how long an expiry entry delays other requests. */
 const expiredPerEntry = 256;

@@ -43,7 +43,7 @@ test('a member stops for its memory only if the others have more', () => {
   assert.equal(quotaWith({ b: 100, c: 200 }).reasonToStop(150 * mebibyte), undefined);
 });
 
-test("a learner is too small only if the cluster has more space than it does", () => {
+test('a learner is too small only if the cluster has more space than it does', () => {
   const uneven = quotaWith({}, { b: 20, c: 100 });
   assert.equal(uneven.isTooSmall('b', 19 * mebibyte), false);
   assert.equal(uneven.isTooSmall('b', 20 * mebibyte), true);
@@ -73,7 +73,7 @@ test('the warning starts at four fifths of the quota and says which writes are r
   assert.match(warning(100 * mebibyte) ?? '', / 100% .*\. Writes that add data are rejected/);
 });
 
-test("only writes that need space are rejected at the quota", () => {
+test('only writes that need space are rejected at the quota', () => {
   const over = 100 * mebibyte;
   assert.deepEqual(
     [

@@ -102,7 +102,8 @@ export class Quota {
           `uses ${mebibytes(stateBytes)} MiB and the member's quota is ` +
           `${mebibytes(this.#reportedBy(id))} MiB; restart it with more memory or a higher quota`,
       );
-    if (stateBytes < warnThreshold * this.bytes) return [...this.#ownProblems(stateBytes), ...learners];
+    if (stateBytes < warnThreshold * this.bytes)
+      return [...this.#ownProblems(stateBytes), ...learners];
     return [this.#warning(stateBytes, nameOf(this.memberId)), ...learners];
   }
 

@@ -91,7 +91,10 @@ test('a process is refused if the member at its address was started before, or i
 
 test('a name in use is refused unless the member with that name is being replaced', () => {
   const conflicting = member('1', { name: 'n' });
-  assert.match(lookUp([conflicting, member('2', free)]).problem, /already has a member named n at 1:1/);
+  assert.match(
+    lookUp([conflicting, member('2', free)]).problem,
+    /already has a member named n at 1:1/,
+  );
   assert.equal(lookUp([conflicting, member('2', { ...free, replaces: '1' })]).place?.memberId, '2');
 });
 

@@ -1,7 +1,7 @@
 import type { Cancel } from '../../ports.ts';
 import { ReplaceMemberError } from '../../storage/errors.ts';
 import type { Presence } from '../peers/frame.ts';
-import { probesMax, probePresence, type SurveyPorts } from './peer-survey.ts';
+import { probePresence, probesMax, type SurveyPorts } from './peer-survey.ts';
 
 const probeIntervalMs = 2_000;
 /** A foreign peer is forgotten after this long without a rejected link to or from it. */

@@ -9,8 +9,8 @@ import {
   type ChangeOutcome,
   type ChangeRequest,
   decodeOutcome,
-  encodeOutcome,
   decodeRequest,
+  encodeOutcome,
 } from './change-request.ts';
 import { type ClusterView, promotionOf, quorumOf } from './change-rules.ts';
 import { MembershipChanges, transferLeadership } from './changes.ts';

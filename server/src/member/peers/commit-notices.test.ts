@@ -35,7 +35,7 @@ function leader() {
   return { notices, post, pass, writeTwice };
 }
 
-test("the notice for a write after an idle period is sent immediately", () => {
+test('the notice for a write after an idle period is sent immediately', () => {
   const { post, pass } = leader();
   for (let write = 0; write < 3; write++) {
     post('appendRequest');
@@ -55,7 +55,7 @@ test('during steady writes a notice is sent before the next message, or else aft
   assert.deepEqual(post('commitNotice'), ['commitNotice to b']);
 });
 
-test("a follower with recent client writes or reads gets its notices immediately", () => {
+test('a follower with recent client writes or reads gets its notices immediately', () => {
   for (const type of ['forwardedProposal', 'readIndexRequest'] as const) {
     const { notices, post, pass, writeTwice } = leader();
     notices.received({ type, from: 'b' } as Message);

@@ -3,7 +3,13 @@ import type { Credentials, TokenClaims } from '../../ports.ts';
 import type { AuthView, Store } from '../../store.ts';
 import { unavailableError } from '../../unhealthy.ts';
 import { anyone, type Caller, type Identity } from '../caller.ts';
-import type { Authenticator, Login, CallerCredentials, Ticket, UserSecrets } from './authenticator.ts';
+import type {
+  Authenticator,
+  CallerCredentials,
+  Login,
+  Ticket,
+  UserSecrets,
+} from './authenticator.ts';
 import { PasswordChecks } from './password-checks.ts';
 import { refuseLong } from './password-hash.ts';
 

@@ -31,7 +31,8 @@ export class PasswordChecks {
     const matches = await this.#queue.run(
       isKnown ? name : unknownUsers,
       // An earlier request in the queue may have had the same password.
-      async () => this.#cachedResult(fingerprint, hash) ?? this.#credentials.matches(password, hash),
+      async () =>
+        this.#cachedResult(fingerprint, hash) ?? this.#credentials.matches(password, hash),
     );
     const isCorrect = matches && isKnown && isShort;
     (isCorrect ? this.#correct : this.#wrong).add(fingerprint, hash);

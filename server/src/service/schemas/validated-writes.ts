@@ -2,16 +2,16 @@ import { type ByteString, bytesFromText, limits, TableError } from '@lockstep/cl
 import { rangeMessage } from '../../core/messages/requests.ts';
 import {
   allOperations,
-  schemaPrefixOf,
+  canHaveSchema,
   folderRange,
   prefixesToCheck,
   schemaKeys,
-  canHaveSchema,
+  schemaPrefixOf,
 } from '../../core/schema-keys.ts';
 import type { RequestOf, Store, StoreMethod, TxnOperation } from '../../store.ts';
 import type { Caller } from '../caller.ts';
-import { previewWrite } from './write-preview.ts';
 import { type AsyncSchemaValidator, checkJob, type SchemaJob } from './schema-job.ts';
+import { previewWrite } from './write-preview.ts';
 
 /** Writes that may await validation per member. A folder's first write gets a higher limit. */
 const waitingMax = 1_000;

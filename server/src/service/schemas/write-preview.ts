@@ -1,15 +1,15 @@
 /** Computes what the prefixes that have a schema would contain after a write. */
 
 import { type ByteString, limits, TableError, textFromBytes } from '@lockstep/client/protocol';
-import { spanAt, spanOf, mergeSpans } from '../../core/key-spans.ts';
+import { mergeSpans, spanAt, spanOf } from '../../core/key-spans.ts';
 import { rangeMessage } from '../../core/messages/requests.ts';
 import {
+  canHaveSchema,
   checkedRanges,
-  schemaPrefixOf,
   prefixesToCheck,
   schemaKeyStart,
   schemaKeys,
-  canHaveSchema,
+  schemaPrefixOf,
 } from '../../core/schema-keys.ts';
 import type { KeyRange, Store, TxnOperation, TxnReply, TxnRequest } from '../../store.ts';
 import { type SchemaJob, tooLarge } from './schema-job.ts';

@@ -173,7 +173,10 @@ class LogReader {
       );
     }
     if (header.sequence !== sequence) {
-      throw this.#corruptionError({ sequence, offset: 0 }, `it was written as segment ${header.sequence}`);
+      throw this.#corruptionError(
+        { sequence, offset: 0 },
+        `it was written as segment ${header.sequence}`,
+      );
     }
     return header;
   }

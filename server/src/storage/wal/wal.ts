@@ -264,7 +264,10 @@ export class Wal {
       return undefined;
     }
     const last = this.#olderSegments.findLastIndex(({ indexMin }) => indexMin <= index);
-    return Math.max(index, ...this.#olderSegments.slice(0, last + 1).map(({ indexMax }) => indexMax));
+    return Math.max(
+      index,
+      ...this.#olderSegments.slice(0, last + 1).map(({ indexMax }) => indexMax),
+    );
   }
 
   get isReleasing(): boolean {
@@ -423,7 +426,8 @@ export class Wal {
     const { sequence: full, indexMin, indexMax } = this.#active;
     this.#olderSegments.push({ sequence: full, indexMin, indexMax });
     // Entries past the end of the log were overwritten, so no snapshot needs to cover them.
-    for (const one of this.#olderSegments) one.indexMax = Math.min(one.indexMax, this.#written.index);
+    for (const one of this.#olderSegments)
+      one.indexMax = Math.min(one.indexMax, this.#written.index);
     this.#active = { sequence, indexMin: Infinity, indexMax: 0, file, size: file.size(), end: 0 };
     this.#filler.prepare(next + 1);
     return true;

@@ -193,7 +193,7 @@ export class FuzzedCluster {
     if (this.#links.length > 40) this.#links.shift()?.close();
   }
 
-  /** Proposes a write if there is a leader, and records its acknowledgement. */
+  /** Proposes a write if there is a leader, and records its acknowledgment. */
   write(): void {
     const { member } = this.leader ?? {};
     if (member === undefined) return;

@@ -16,9 +16,9 @@ import {
 } from '../../../src/core/model.ts';
 import { type HubStream, WatchHub } from '../../../src/core/watch/watch-hub.ts';
 import { range } from '../store-requests.ts';
+import { describePairs, describeReply } from './describe-replies.ts';
 import { permissionsOf } from './permissions.ts';
 import { operationOf, parseCompare, putOf, splitList } from './txn.ts';
-import { describePairs, describeReply } from './describe-replies.ts';
 
 const ticksPerSecond = 10;
 

@@ -61,7 +61,7 @@ for _ in range(3):
     event = next(events)
     print("watch", type(event).__name__, text(event.key), text(event.value), text(event.prev_value))
 cancel()
-print("cancelled", list(events))
+print("canceled", list(events))
 try:
     client.watch_once("w/a", timeout=0.2)
 except etcd3.exceptions.WatchTimedOut:

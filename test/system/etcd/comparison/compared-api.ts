@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { Watch } from '../../../../server/src/etcd/gen/rpc_pb.ts';
 import type { RpcCall } from '../../../../server/test/support/store-requests/messages.ts';
 import { GrpcClient } from '../../../support/grpc-client.ts';
-import { type Json, jsonOf, normalised } from './json.ts';
+import { type Json, jsonOf, normalized } from './json.ts';
 import { WatchStream } from './watch-stream.ts';
 
 export interface Outcome {
@@ -58,7 +58,7 @@ export class GrpcApi implements ComparedApi {
     return {
       code,
       message,
-      answers: answers.map((answer) => normalised(jsonOf(method.output, answer))),
+      answers: answers.map((answer) => normalized(jsonOf(method.output, answer))),
     };
   }
 

@@ -30,13 +30,13 @@ function digestLong(holder: object): void {
 const ownFields = new Set(['clusterId', 'memberId', 'raftTerm']);
 
 /** Replaces the values of {@link ownFields} by a placeholder. */
-export function normalised(answer: Json): Json {
-  if (Array.isArray(answer)) return answer.map(normalised);
+export function normalized(answer: Json): Json {
+  if (Array.isArray(answer)) return answer.map(normalized);
   if (!isObject(answer)) return answer;
   return Object.fromEntries(
     Object.entries(answer).map(([name, value]) => [
       name,
-      ownFields.has(name) ? '*' : normalised(value),
+      ownFields.has(name) ? '*' : normalized(value),
     ]),
   );
 }

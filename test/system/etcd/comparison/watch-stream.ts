@@ -1,7 +1,7 @@
 import type { MessageInitShape, MessageShape } from '@bufbuild/protobuf';
 import { type Watch, WatchResponseSchema } from '../../../../server/src/etcd/gen/rpc_pb.ts';
 import type { GrpcStream } from '../../../support/grpc-client.ts';
-import { field, type Json, jsonOf, normalised, numberAt, revisionOf } from './json.ts';
+import { field, type Json, jsonOf, normalized, numberAt, revisionOf } from './json.ts';
 
 type WatchMethod = typeof Watch.method.watch;
 type Answer = MessageShape<WatchMethod['output']>;
@@ -33,7 +33,7 @@ export class WatchStream {
   #looks: (() => void)[] = [];
 
   constructor(open: (take: (answer: Answer) => void) => GrpcStream<WatchMethod>) {
-    this.#stream = open((answer) => this.#take(normalised(jsonOf(WatchResponseSchema, answer))));
+    this.#stream = open((answer) => this.#take(normalized(jsonOf(WatchResponseSchema, answer))));
     this.#stream.done.then(
       ({ code, message }) => {
         this.ended = `${code} ${message}`;

@@ -10,7 +10,7 @@ import {
 import { Election } from '../../../../server/src/etcd/gen/v3election_pb.ts';
 import { Lock } from '../../../../server/src/etcd/gen/v3lock_pb.ts';
 import { allowedDifferences } from '../comparison/allowed.ts';
-import { clientNotes, clients, exceptions, generalBehaviour } from './table.ts';
+import { clientNotes, clients, exceptions, generalBehavior } from './table.ts';
 
 export const services: readonly DescService[] = [
   KV,
@@ -82,7 +82,7 @@ export function documentText(): string {
     '',
     '| Behavior | Support |',
     '| --- | --- |',
-    ...generalBehaviour.map(([what, status]) => `| ${what} | ${status} |`),
+    ...generalBehavior.map(([what, status]) => `| ${what} | ${status} |`),
     '',
     '## Tested clients',
     '',

@@ -74,7 +74,7 @@ export const exceptions: Readonly<Record<string, Exception>> = {
   ),
 };
 
-export const generalBehaviour: readonly (readonly [what: string, status: string])[] = [
+export const generalBehavior: readonly (readonly [what: string, status: string])[] = [
   [
     'numbers beyond 2^53-1',
     'differs (a larger revision, limit or operand is treated as 2^53-1. Lease and member IDs keep their full precision)',

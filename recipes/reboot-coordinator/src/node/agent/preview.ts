@@ -6,14 +6,14 @@ import { shownPolicy } from '../../policy/records/settings.ts';
 import type { HostStatus } from '../../policy/status.ts';
 import type { HostFacts } from '../../policy/steps/registration.ts';
 import { servedAddress } from '../balancer/served-address.ts';
+import { disabledService } from '../host/agent-unit.ts';
+import { findRivals } from '../host/conflicting-updaters.ts';
 import {
   agentCheckOf,
   LinuxHost,
   type LinuxHostOptions,
   systemReboot,
 } from '../host/linux-host.ts';
-import { disabledService } from '../host/agent-unit.ts';
-import { findRivals } from '../host/conflicting-updaters.ts';
 import { runProgram } from '../host/shell-command.ts';
 import { askAll, autoSources, type Source } from '../host/sources.ts';
 import { whyNoTrials } from '../trial-boot/grub-settings.ts';

@@ -84,7 +84,9 @@ export class AgentCheck {
 
   /** The addresses of the load balancers that have received the current state. */
   get informed(): string[] {
-    return this.#recentSources().flatMap(([address, { isInformed }]) => (isInformed ? [address] : []));
+    return this.#recentSources().flatMap(([address, { isInformed }]) =>
+      isInformed ? [address] : [],
+    );
   }
 
   #recentSources(): [string, ProbeSource][] {

@@ -2,7 +2,7 @@
 import type { OnWait } from '../../agent/host.ts';
 import { durationText } from '../../policy/duration-text.ts';
 import { namesText } from '../host/format-text.ts';
-import { type PollClock, pollUntil, type OpenRequest } from './balancer.ts';
+import { type OpenRequest, type PollClock, pollUntil } from './balancer.ts';
 
 export interface RequestWatch {
   /** @throws Error if the requests cannot be listed. */

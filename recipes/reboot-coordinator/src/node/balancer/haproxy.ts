@@ -4,18 +4,18 @@ import type { Backend, Backends, CheckResult, OnWait, Rotation } from '../../age
 import { maskPassword } from '../../policy/records/settings.ts';
 import type { CheckContext } from '../host/checks.ts';
 import { namesText } from '../host/format-text.ts';
-import { type Balancer, type PollClock, pollUntil, type OpenRequest } from './balancer.ts';
+import { type Balancer, type OpenRequest, type PollClock, pollUntil } from './balancer.ts';
 import { type Connection, isLoopback } from './connections.ts';
+import { type PageResult, portOfPage, type ServerRow } from './stats-page.ts';
 import {
-  isHeldByOperator,
+  capacityOf,
   type HostIdentity,
+  isHeldByOperator,
   ownRows,
   rowName,
   rowText,
-  capacityOf,
   stateOfRow,
 } from './stats-rows.ts';
-import { portOfPage, type PageResult, type ServerRow } from './stats-page.ts';
 
 /**
  * How the host takes itself out of rotation. With a drain command or the health port, the mechanism
@@ -263,7 +263,10 @@ function backendsIn(view: StatsView): Backend[] {
   return [...new Map(all.map((backend) => [backend.name, backend])).values()];
 }
 
-function viewOf(readings: readonly (PageResult & { readonly page: string })[], own: HostIdentity): StatsView {
+function viewOf(
+  readings: readonly (PageResult & { readonly page: string })[],
+  own: HostIdentity,
+): StatsView {
   const [rows, from]: [OwnRow[], string[]] = [[], []];
   for (const reading of readings) {
     if (reading.kind === 'unreadable') return { kind: 'unreadable', why: reading.why };

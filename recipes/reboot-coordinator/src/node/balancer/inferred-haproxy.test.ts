@@ -39,7 +39,7 @@ test('a drain waits for the slowest balancer', async () => {
   assert.equal(world.time.ms, 23_000);
 });
 
-test("a host that gets no health checks is not drained, and needs no balancer to undrain", async () => {
+test('a host that gets no health checks is not drained, and needs no balancer to undrain', async () => {
   const { guesses } = hostWith({});
   assert.match(await guesses.whyUndrainable(), /no agent checks received on port 2382/);
   assert.deepEqual(await guesses.rotation(), { isGreen: true });
@@ -47,14 +47,14 @@ test("a host that gets no health checks is not drained, and needs no balancer to
   assert.equal(await guesses.awaitReturn(signal), undefined);
 });
 
-test("a host that no longer gets health checks is out of rotation", async () => {
+test('a host that no longer gets health checks is out of rotation', async () => {
   const { world, guesses } = hostWith({ a: 0 });
   assert.deepEqual(await guesses.rotation(), { isGreen: true });
   world.hearsAt = {};
   assert.match((await guesses.rotation()).why, /no longer uses this server/);
 });
 
-test("a host stays out of rotation after a restart, once its balancers have had time to check it", async () => {
+test('a host stays out of rotation after a restart, once its balancers have had time to check it', async () => {
   const { world, guesses } = hostWith({}, { notes: ['asked-on-2382'] });
   assert.equal((await guesses.rotation()).isGreen, true);
   world.time.ms = 30_000;

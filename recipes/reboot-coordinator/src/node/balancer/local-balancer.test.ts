@@ -61,7 +61,7 @@ for (const [what, pages, answering, listens, expected] of [
   });
 }
 
-test("a failing resolver prevents a reboot, unless another stats page runs elsewhere", async (t) => {
+test('a failing resolver prevents a reboot, unless another stats page runs elsewhere', async (t) => {
   const network = {
     addresses: () => [own],
     resolve: (name) =>
@@ -77,7 +77,7 @@ test("a failing resolver prevents a reboot, unless another stats page runs elsew
 });
 
 test(
-  "an unknown name prevents the reboot of a host that listens on the stats page port",
+  'an unknown name prevents the reboot of a host that listens on the stats page port',
   onLinux('/proc'),
   async (t) => {
     const server = createServer().listen({ host: '127.0.0.1', port: 0, signal: t.signal });

@@ -82,7 +82,7 @@ for (const [how, start] of Object.entries({ 'a page': hostWithPage, 'a command':
       assert.deepEqual([world.time.ms, service.isServing], [50_000, false]);
     });
 
-    test("gives up on an endless stream, which then does not prevent the reboot", async () => {
+    test('gives up on an endless stream, which then does not prevent the reboot', async () => {
       const { world, service } = start();
       world.requests.push(always);
       assert.deepEqual(await service.drain(signal, onWait), done);
@@ -117,7 +117,7 @@ for (const [how, start] of Object.entries({ 'a page': hostWithPage, 'a command':
   });
 }
 
-describe("a host with a stats page", () => {
+describe('a host with a stats page', () => {
   const rows = [
     [{ status: 'UP' }, 'up'],
     [{ status: 'UP 1/3' }, 'up'],
@@ -184,7 +184,7 @@ describe("a host with a stats page", () => {
     assert.equal((await service.rotation(signal, true)).isGreen, false);
   });
 
-  test("needs each of its backends to serve, and to health-check the agent", async () => {
+  test('needs each of its backends to serve, and to health-check the agent', async () => {
     const { world, service, row } = hostWithPage();
     const api = { ...row(), backend: 'api', address: { host: '10.0.1.1', port: 9000 } };
     const peer = { ...api, name: 'b', address: { host: '10.0.1.2', port: 9000 } };
@@ -273,7 +273,7 @@ describe("a host with a stats page", () => {
     });
   }
 
-  test("does not know its backends while its stats page is down, unless the outage is brief", async () => {
+  test('does not know its backends while its stats page is down, unless the outage is brief', async () => {
     const { world, service } = hostWithPage();
     world.isAway = true;
     assert.deepEqual(await service.backends([], signal), { fault: 'cannot read the page' });
@@ -318,7 +318,7 @@ describe("a host with a stats page", () => {
     assert.deepEqual([await service.drain(signal, onWait), world.time.ms], [done, 0]);
   });
 
-  test("waits for a download in the old HAProxy process, which no stats page shows", async () => {
+  test('waits for a download in the old HAProxy process, which no stats page shows', async () => {
     const { world, service } = hostWithPage();
     Object.assign(world, { connections: [always, [0, minuteMs]], row: { connections: 1 } });
     assert.deepEqual([await service.drain(signal, onWait), world.time.ms], [done, minuteMs]);
@@ -331,7 +331,7 @@ describe("a host with a stats page", () => {
     assert.match((await service.obstacle(signal)).why, /1 server back in rotation in HAProxy/);
   });
 
-  test("ends its drain if the stats page stays down, and serves again", async () => {
+  test('ends its drain if the stats page stays down, and serves again', async () => {
     const { world, service } = hostWithPage();
     world.requests.push(always);
     world.time.onPause = () => Object.assign(world, { isAway: world.time.ms > 2_000 });
@@ -340,7 +340,7 @@ describe("a host with a stats page", () => {
     assert.deepEqual([await service.undrain(signal), service.isServing], [done, true]);
   });
 
-  test("reads a stats page of 1,000 servers every 50 seconds, and immediately for a decision", async () => {
+  test('reads a stats page of 1,000 servers every 50 seconds, and immediately for a decision', async () => {
     const { world, service, row } = hostWithPage();
     world.otherRows = Array(999).fill({ ...row(), address: { host: '10.0.2.1', port: 8080 } });
     for (; world.time.ms < 100_000; world.time.ms += 10_000) await service.rotation(signal, false);
@@ -397,7 +397,7 @@ describe('a host with a health port', () => {
     assert.equal((await service.rotation(signal, true)).isGreen, false);
   });
 
-  test("is not up, and does not reboot, if it gets no health checks", async () => {
+  test('is not up, and does not reboot, if it gets no health checks', async () => {
     const { world, service, pass } = start();
     await pass(180);
     const draining = service.drain(signal, onWait);

@@ -13,7 +13,7 @@ import type {
 } from '../../agent/host.ts';
 import { type CheckContext, runCheck } from '../host/checks.ts';
 import { AgentCheck } from './agent-check.ts';
-import { type Balancer, realTime, type PollClock, type OpenRequest } from './balancer.ts';
+import { type Balancer, type OpenRequest, type PollClock, realTime } from './balancer.ts';
 import {
   type Connection,
   connectionsTo,
@@ -21,9 +21,9 @@ import {
   isListening,
 } from './connections.ts';
 import { awaitRequests, type RequestWatch, whyInUse } from './drain.ts';
-import { InferredHaproxy, type PersistentFlags } from './inferred-haproxy.ts';
 import { type DrainMethod, Haproxy, type HaproxyOptions } from './haproxy.ts';
 import { HealthPort, type HealthPortOptions } from './health-port.ts';
+import { InferredHaproxy, type PersistentFlags } from './inferred-haproxy.ts';
 import { type Network, otherBalancers, resolveName, whyOnlyBalancer } from './local-balancer.ts';
 import { Reachability, type ReachabilityOptions } from './reachability.ts';
 import { hostOfPage, readPage } from './stats-page.ts';
@@ -317,7 +317,8 @@ export class Service {
         id,
         what: `connections to port ${port} from ${from}`,
       }));
-    const list = (): Promise<OpenRequest[]> => this.#pages?.haproxy.openRequests(signal) ?? ofSockets();
+    const list = (): Promise<OpenRequest[]> =>
+      this.#pages?.haproxy.openRequests(signal) ?? ofSockets();
     return { list, time: this.#dependencies.time, signal };
   }
 

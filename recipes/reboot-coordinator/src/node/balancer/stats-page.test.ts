@@ -17,7 +17,7 @@ test('the servers are read by the names of the columns, also behind a quoted com
   ]);
 });
 
-test("an unrelated page or a partial stats page is rejected", () => {
+test('an unrelated page or a partial stats page is rejected', () => {
   assert.throws(() => serversIn('<html>'), /not an HAProxy stats page/);
   assert.throws(() => serversIn(csv.slice(0, -9)), /truncated/);
 });

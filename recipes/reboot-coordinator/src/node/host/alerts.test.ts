@@ -34,7 +34,7 @@ const listed = (...alerts: object[]) => JSON.stringify({ status: 'success', data
 const listedRules = (rules: object[]) =>
   JSON.stringify({ data: { groups: [{ interval: 60, rules }] } });
 
-test("an alerts check passes while no relevant alert is firing", async (t) => {
+test('an alerts check passes while no relevant alert is firing', async (t) => {
   const some = listed(
     alert('Watchdog'),
     alert('DiskFull'),
@@ -51,7 +51,7 @@ test("an alerts check passes while no relevant alert is firing", async (t) => {
   assert.equal(await result(await startAlerts(t, listed())), 'answers 404');
 });
 
-test("an alerts check fails if the response is not from Prometheus", async (t) => {
+test('an alerts check fails if the response is not from Prometheus', async (t) => {
   for (const body of ['<html>', 'null', '{"status":"success"}', '{"data":{"alerts":5}}']) {
     const url = `${await startAlerts(t, body)}/prometheus`;
     assert.equal(await result(url), 'the response is not from Prometheus', body);

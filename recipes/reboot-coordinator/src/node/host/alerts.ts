@@ -1,6 +1,7 @@
 import type { CheckResult } from '../../agent/host.ts';
 import { PolicyError } from '../../policy/policy-error.ts';
 import { httpRequest, isSuccess, textOf } from '../http-request.ts';
+import { namesText } from './format-text.ts';
 import {
   answerIn,
   answerMebibytesMax,
@@ -11,7 +12,6 @@ import {
   readStart,
   type ServerStart,
 } from './prometheus.ts';
-import { namesText } from './format-text.ts';
 
 type NameMatcher = Pick<RegExp, 'test'>;
 

@@ -59,7 +59,7 @@ async function statusServer(t: TestContext): Promise<string> {
   return `http://127.0.0.1:${await portOf(t, server)}`;
 }
 
-test("a unit check passes when systemctl reports the unit as active", async (t) => {
+test('a unit check passes when systemctl reports the unit as active', async (t) => {
   const root = new FakeRoot(t);
   const { env } = root;
   root.program('systemctl', 'echo active');
@@ -71,13 +71,13 @@ test("a unit check passes when systemctl reports the unit as active", async (t) 
   assert.match(await whyRed(check(['unit:nginx'], { env })), /exit code 1: Failed to connect/);
 });
 
-test("a unit check fails when the host has no systemctl", async (t) => {
+test('a unit check fails when the host has no systemctl', async (t) => {
   const env = new FakeRoot(t).bareEnv;
   const why = await whyRed(check(['unit:nginx'], { env }));
   assert.equal(why, 'unit:nginx: cannot tell: program "systemctl" not found');
 });
 
-test("an HTTP check passes only for status 2xx, and does not follow redirects", async (t) => {
+test('an HTTP check passes only for status 2xx, and does not follow redirects', async (t) => {
   const base = await statusServer(t);
   assert.deepEqual(await check([`${base}/200`, `${base}/204`]), green);
   for (const status of [301, 404, 503]) {
@@ -86,7 +86,7 @@ test("an HTTP check passes only for status 2xx, and does not follow redirects", 
   }
 });
 
-test("an HTTP check fails when the server does not respond", async (t) => {
+test('an HTTP check fails when the server does not respond', async (t) => {
   const base = await statusServer(t);
   const why = await whyRed(check([`${base}/never`], { timeoutMs: 50 }));
   assert.equal(why, `${base}/never: no answer within 50 ms`);
@@ -106,7 +106,7 @@ test('an HTTP check does not take the answer of a proxy', async (t) => {
   assert.deepEqual(proxy.targets, []);
 });
 
-test("an HTTP check passes without the end of the body, and fails without a status", async (t) => {
+test('an HTTP check passes without the end of the body, and fails without a status', async (t) => {
   const answering = async (text: string) => {
     const server = createServer((socket) =>
       socket.on('error', () => {}).once('data', () => socket.write(text)),
@@ -119,20 +119,20 @@ test("an HTTP check passes without the end of the body, and fails without a stat
   assert.match(await whyRed(check([await answering(upgrade)])), /without a response/);
 });
 
-test("a TCP check passes when the port accepts a connection", async (t) => {
+test('a TCP check passes when the port accepts a connection', async (t) => {
   const server = createServer((socket) => socket.resume());
   const port = await portOf(t, server);
   assert.deepEqual(await check([`tcp:127.0.0.1:${port}`]), green);
   assert.match(await whyRed(check([`tcp:127.0.0.1:${await closedPort()}`])), /ECONNREFUSED/);
 });
 
-test("a command check passes when the command exits with 0", async () => {
+test('a command check passes when the command exits with 0', async () => {
   assert.deepEqual(await check(['command:test -d /']), green);
   const why = await whyRed(check(['command:echo full >&2; exit 4']));
   assert.equal(why, 'command:echo full >&2; exit 4: exit code 4: full');
 });
 
-test("a command check fails when the command hangs", async () => {
+test('a command check fails when the command hangs', async () => {
   const why = await whyRed(check(['command:sleep 60'], { timeoutMs: 50 }));
   assert.equal(why, 'command:sleep 60: cannot tell: timeout after 50 ms');
 });
@@ -149,7 +149,7 @@ test('a key check calls the keyCheck function', async () => {
   assert.match(await whyRed(check(['key:x'])), /has no store/);
 });
 
-test("a key check fails when keyCheck rejects or does not settle", async () => {
+test('a key check fails when keyCheck rejects or does not settle', async () => {
   let hasAborted = false;
   const silent: KeyCheck = (_key, signal) => {
     signal.addEventListener('abort', () => {
@@ -167,7 +167,7 @@ test("a key check fails when keyCheck rejects or does not settle", async () => {
   );
 });
 
-test("checks run concurrently, and the result lists the failing checks", async (t) => {
+test('checks run concurrently, and the result lists the failing checks', async (t) => {
   const root = new FakeRoot(t);
   const pipe = root.pipe('meet');
   // Each command waits for the other, so both exit only if they run concurrently.
@@ -190,7 +190,7 @@ test('checks of every kind stop immediately when the signal aborts', async (t) =
   assert.equal(why.match(/aborted/g)?.length, 4, why);
 });
 
-test("runChecks passes when there are no checks", async () => {
+test('runChecks passes when there are no checks', async () => {
   assert.deepEqual(await check([]), green);
 });
 

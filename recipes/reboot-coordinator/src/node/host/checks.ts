@@ -7,7 +7,13 @@ import { PolicyError } from '../../policy/policy-error.ts';
 import { httpRequest, isSuccess, reasonOf } from '../http-request.ts';
 import { type AlertFilter, alertsCheck, parseAlertFilter } from './alerts.ts';
 import { oneLine } from './format-text.ts';
-import { failureOf, ranToCompletion, runProgram, runShell, withoutCredentials } from './shell-command.ts';
+import {
+  failureOf,
+  ranToCompletion,
+  runProgram,
+  runShell,
+  withoutCredentials,
+} from './shell-command.ts';
 
 /** A health check of a host. `text` is the check as configured. */
 export type Check =
@@ -161,7 +167,9 @@ async function unitCheck(unit: string, context: CheckContext): Promise<CheckResu
   const end = await runProgram(words, { ...context, graceMs: commandGraceMs });
   if (end.code === 0) return passed;
   const state = oneLine(end.output, 100);
-  return end.code === undefined || state === '' ? cannotTell(failureOf(end)) : failed(`is ${state}`);
+  return end.code === undefined || state === ''
+    ? cannotTell(failureOf(end))
+    : failed(`is ${state}`);
 }
 
 async function commandCheck(line: string, context: CheckContext): Promise<CheckResult> {

@@ -116,7 +116,7 @@ test('findRivals reports kured when its pod has log files', async (t) => {
   assert.match(await conflictsOf(root), /kured/);
 });
 
-test("needrestart is reported if it restarts services automatically, as it does by default on Ubuntu 24.04", async (t) => {
+test('needrestart is reported if it restarts services automatically, as it does by default on Ubuntu 24.04', async (t) => {
   const root = new FakeRoot(t);
   const { signal } = new AbortController();
   const isFound = async () =>
@@ -161,14 +161,18 @@ test('a timer that is still switched off is named', async (t) => {
 
 test('Update-Days is named for an agent that installs, in each notation', async (t) => {
   const root = new FakeRoot(t);
-  const conflicts = () => findRivals({ root: root.path, env: root.bareEnv, signal, installs: true });
+  const conflicts = () =>
+    findRivals({ root: root.path, env: root.bareEnv, signal, installs: true });
   for (const setting of [
     'Update-Days {"Sat";"Sun"};',
     'Update-Days:: "6";',
     'Update-Days{ "Sat"; };',
   ]) {
     root.write(`${apt}/50unattended-upgrades`, `Unattended-Upgrade::${setting}`);
-    assert.match(String(await conflicts()), /remove Unattended-Upgrade::Update-Days and .*--window/);
+    assert.match(
+      String(await conflicts()),
+      /remove Unattended-Upgrade::Update-Days and .*--window/,
+    );
     root.write(`${apt}/50unattended-upgrades`, `// Unattended-Upgrade::${setting}`);
     assert.deepEqual(await conflicts(), []);
   }

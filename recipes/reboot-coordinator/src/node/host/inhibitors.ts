@@ -2,8 +2,9 @@
  * Inhibitor locks, which programs use to ask logind to prevent a shutdown. systemd lets root bypass
  * them.
  */
-import { hasPath } from './host-files.ts';
+
 import { oneLine } from './format-text.ts';
+import { hasPath } from './host-files.ts';
 import { querySystemd, type SystemContext, showUnits } from './systemd.ts';
 
 interface Inhibitor {

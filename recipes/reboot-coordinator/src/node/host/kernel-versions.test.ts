@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
-import { compareKernels, flavourOf } from './kernel-versions.ts';
+import { compareKernels, flavorOf } from './kernel-versions.ts';
 
 const words = (text: string): string[] => text.trim().split(/\s+/);
 
-/** Names of Debian, Ubuntu and their derivatives, by flavour, from old to new. */
+/** Names of Debian, Ubuntu and their derivatives, by flavor, from old to new. */
 const debNames = {
   amd64: words(`4.19.0-9-amd64 4.19.0-27-amd64 5.10.0-9-amd64 5.10.0-33-amd64 6.1.0-0.deb11.21-amd64
     6.1.0-9-amd64 6.1.0-10-amd64 6.1.0-40-amd64 6.9.7+bpo-amd64 6.12.9+bpo-amd64 6.12.38+deb13-amd64
@@ -35,15 +35,15 @@ const rpmNames = {
   'uek.x86_64': words('5.15.0-3.60.5.1.el9uek.x86_64 5.15.0-200.131.27.el9uek.x86_64'),
 };
 
-test('kernels of one flavour are sorted from old to new, and other flavours are told apart', () => {
-  for (const [flavour, names] of Object.entries({ ...debNames, ...rpmNames })) {
-    assert.deepEqual([...new Set(names.map(flavourOf))], [flavour]);
+test('kernels of one flavor are sorted from old to new, and other flavors are told apart', () => {
+  for (const [flavor, names] of Object.entries({ ...debNames, ...rpmNames })) {
+    assert.deepEqual([...new Set(names.map(flavorOf))], [flavor]);
     assert.deepEqual(names.toReversed().sort(compareKernels), names);
   }
 });
 
-function pairsOf(flavours: Record<string, string[]>): string[][] {
-  const names = Object.values(flavours).flat();
+function pairsOf(flavors: Record<string, string[]>): string[][] {
+  const names = Object.values(flavors).flat();
   return names.flatMap((a, at) => names.slice(at).map((b) => [a, b]));
 }
 
@@ -63,8 +63,8 @@ test('the order is that of dpkg', { skip: lacks('dpkg') }, () => {
   const script = `while read a b; do
     if dpkg --compare-versions $a lt $b; then echo -1; elif dpkg --compare-versions $a eq $b; then echo 0; else echo 1; fi
   done`;
-  // The flavour belongs to the name of a package, not to its version.
-  const version = (name: string) => name.replace(`-${flavourOf(name)}`, '');
+  // The flavor belongs to the name of a package, not to its version.
+  const version = (name: string) => name.replace(`-${flavorOf(name)}`, '');
   const input = pairs.map((pair) => `${pair.map(version).join(' ')}\n`).join('');
   assertSameOrder(pairs, spawnSync('sh', ['-c', script], { input, encoding: 'utf8' }).stdout);
 });

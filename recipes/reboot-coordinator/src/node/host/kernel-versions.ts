@@ -1,4 +1,4 @@
-/** Names of kernels as `uname -r` prints them: their flavours, and their order in each distribution. */
+/** Names of kernels as `uname -r` prints them: their flavors, and their order in each distribution. */
 import { compareLikeDpkg, compareLikeRpm } from './version-order.ts';
 
 /** The end of a name from an RPM package: `5.14.0-427.13.1.el9_4.x86_64+debug`. */
@@ -6,9 +6,9 @@ const rpmSuffix = /\.(?:x86_64(?:_v\d)?|aarch64|ppc64le|s390x|riscv64|i686)(?:[+
 
 /**
  * Returns what a kernel shares with its updates: `cloud-amd64` for `6.1.0-57-cloud-amd64`. A host may have kernels of
- * several flavours, and a newer one of another flavour is no update.
+ * several flavors, and a newer one of another flavor is no update.
  */
-export function flavourOf(kernel: string): string {
+export function flavorOf(kernel: string): string {
   const [ending] = rpmSuffix.exec(kernel) ?? [];
   if (ending !== undefined) {
     const [series = ''] = /uek|\.rt(?=\d)|\.elrepo/.exec(kernel) ?? [];
@@ -28,7 +28,7 @@ export function compareKernels(a: string, b: string): number {
 
 /** Returns the upstream version and the distribution's release. Both package managers split at the last hyphen. */
 function partsOf(kernel: string): [string, string] {
-  const [ending = `-${flavourOf(kernel)}`] = rpmSuffix.exec(kernel) ?? [];
+  const [ending = `-${flavorOf(kernel)}`] = rpmSuffix.exec(kernel) ?? [];
   const name = kernel.endsWith(ending) ? kernel.slice(0, -ending.length) : kernel;
   const at = name.lastIndexOf('-');
   return at < 0 ? [name, ''] : [name.slice(0, at), name.slice(at + 1)];

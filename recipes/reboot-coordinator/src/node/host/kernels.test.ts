@@ -45,7 +45,7 @@ submenu 'Advanced options for Debian' $menuentry_id_option 'gnulinux-advanced-7'
 ${end}`;
 }
 
-test('without a known boot loader, the next kernel is the newest of the running flavour', async (t) => {
+test('without a known boot loader, the next kernel is the newest of the running flavor', async (t) => {
   const kernels = ['6.6.51+rpt-rpi-2712', '6.6.9+rpt-rpi-2712', '6.6.62+rpt-rpi-v8'];
   const copies = ['6.7.0+rpt-rpi-2712.dpkg-new', '0-rescue-5a3f'];
   const { host, next } = machine(t, '6.6.9+rpt-rpi-2712', [...kernels, ...copies]);
@@ -118,7 +118,7 @@ test('a target command overrides the kernel, and a version command alone has no 
   assert.equal((await ofImage.abilities()).knowsTarget, false);
 });
 
-test('a container and a host without a kernel of its flavour have no target, and are not outdated', async (t) => {
+test('a container and a host without a kernel of its flavor have no target, and are not outdated', async (t) => {
   const container = machine(t, old, [old, newest]);
   container.root.write('run/systemd/container', 'lxc');
   for (const { host } of [container, machine(t, '6.0.1-x86_64-linode', [newest])]) {

@@ -1,11 +1,11 @@
 import { release } from 'node:os';
 import { grubKernel, kernelIn } from './grub.ts';
 import { hasPath, namesIn, textOf } from './host-files.ts';
-import { compareKernels, flavourOf } from './kernel-versions.ts';
+import { compareKernels, flavorOf } from './kernel-versions.ts';
 
 export interface Kernels {
   readonly running: string;
-  /** The newest installed kernel of the running flavour. */
+  /** The newest installed kernel of the running flavor. */
   readonly newest: string;
   /** The kernel that the boot loader will start, or else the newest. */
   readonly next: string;
@@ -28,7 +28,7 @@ export async function readKernels(root: string): Promise<Kernels | undefined> {
   const installed = (await namesIn(root, '/boot'))
     .flatMap((name) => (nonKernelSuffix.test(name) ? [] : (kernelIn(name) ?? [])))
     .sort(compareKernels);
-  const newest = installed.findLast((kernel) => flavourOf(kernel) === flavourOf(running));
+  const newest = installed.findLast((kernel) => flavorOf(kernel) === flavorOf(running));
   if (newest === undefined) return undefined;
   const chosen = await grubKernel(root);
   return { running, newest, next: installed.find((kernel) => kernel === chosen) ?? newest };

@@ -293,7 +293,7 @@ test('check runs each check of the host and the group once', async (t) => {
   assert.deepEqual(await hostOn(root).host.check(['command:true'], signal), { isGreen: true });
 });
 
-test("check fails when the group has an unknown check, and still runs the others", async (t) => {
+test('check fails when the group has an unknown check, and still runs the others', async (t) => {
   const { host } = hostOn(new FakeRoot(t));
   const result = await host.check(['ping:a', 'command:exit 2'], signal);
   assert.match(result.isGreen ? '' : result.why, /"ping:a" is not a valid check.*; command:exit 2/);
@@ -327,7 +327,7 @@ test('the constructor throws when an option is invalid', () => {
   }
 });
 
-test("a host that refuses commands from the store runs its own checks, and fails those of its group", async (t) => {
+test('a host that refuses commands from the store runs its own checks, and fails those of its group', async (t) => {
   const root = new FakeRoot(t);
   const [own, stored] = [`${root.path}/own`, `${root.path}/stored`];
   const { host } = hostOn(root, { checks: [`command:: >${own}`], runsStoreCommands: false });
@@ -372,7 +372,7 @@ test('the state directory knows of a drain until an undrain has succeeded', asyn
   assert.equal((await hostWith('true').machine()).isDrained, undefined);
 });
 
-test("the ready checks count after a boot, but not when a reboot is canceled", async (t) => {
+test('the ready checks count after a boot, but not when a reboot is canceled', async (t) => {
   const root = new FakeRoot(t);
   const agentInBoot = (bootId: string): LinuxHost => {
     root.write('proc/sys/kernel/random/boot_id', `${bootId}\n`);

@@ -6,6 +6,7 @@ import {
   type Abilities,
   type Backend,
   type Backends,
+  type BlockedUpdates,
   type CheckResult,
   type HookFacts,
   type HookResult,
@@ -18,7 +19,6 @@ import {
   type OnWait,
   type Rotation,
   type Services,
-  type BlockedUpdates,
   unknownVersion,
 } from '../../agent/host.ts';
 import { durationText } from '../../policy/duration-text.ts';
@@ -32,6 +32,7 @@ import { DetachedJob } from '../install/detached-job.ts';
 import { InstalledVersions } from '../install/installed-versions.ts';
 import { LinuxInstaller, parseSystem } from '../install/linux-installer.ts';
 import { GrubTrials } from '../trial-boot/grub-trials.ts';
+import { disabledService } from './agent-unit.ts';
 import {
   type Check,
   type CheckContext,
@@ -40,16 +41,15 @@ import {
   parseStoredCheck,
   runChecks,
 } from './checks.ts';
+import { findRivals } from './conflicting-updaters.ts';
+import { namesText, oneLine } from './format-text.ts';
 import { hasPath } from './host-files.ts';
 import { whyInhibited } from './inhibitors.ts';
 import { runningKernel } from './kernels.ts';
 import { readBootId, readHardwareIds, readUptimeMs } from './machine-id.ts';
 import { hasNeedrestart } from './needrestart.ts';
-import { disabledService } from './agent-unit.ts';
 import { packageFiles, packageObstacle } from './packages.ts';
 import { RebootNeed } from './reboot-need.ts';
-import { findRivals } from './conflicting-updaters.ts';
-import { namesText, oneLine } from './format-text.ts';
 import { checkServices, runningServices } from './services.ts';
 import {
   type CommandResult,
@@ -290,7 +290,10 @@ export class LinuxHost implements Host {
       hasDrainCommand: drainCommand !== undefined,
       drainMs: this.#times.hookTimeoutMs,
       isDrained: this.#hasFile(drainedFile),
-      notes: { has: (name) => this.#hasFile(name), keep: (name, is) => this.#setFlagFile(name, is) },
+      notes: {
+        has: (name) => this.#hasFile(name),
+        keep: (name, is) => this.#setFlagFile(name, is),
+      },
       log: this.#log,
       onChange: () => this.#onNeedChange(),
     });
@@ -772,7 +775,7 @@ const commandOptions = [
  * started.
  */
 function isKilled({ kind, code = 0 }: CommandResult): boolean {
-  return kind === 'signalled' || (code > 128 && code <= 128 + 64);
+  return kind === 'signaled' || (code > 128 && code <= 128 + 64);
 }
 
 function systemctlFailure(end: CommandResult): string {

@@ -1,8 +1,8 @@
 /** needrestart finds the services that still run a program or a library that an update has replaced. */
 import type { Need } from '../../agent/host.ts';
+import { namesText } from './format-text.ts';
 import { hasPath, namesIn } from './host-files.ts';
 import { isSinceBoot, packageObstacle, packagesChangedAt } from './packages.ts';
-import { namesText } from './format-text.ts';
 import { failureOf, isOnPath, runProgram } from './shell-command.ts';
 import type { Source, SourceContext } from './source.ts';
 

@@ -5,10 +5,10 @@
 import type { BigIntStats } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import type { Obstacle } from '../../agent/host.ts';
-import { resolveInRoot } from './resolve-in-root.ts';
+import { namesText, oneLine } from './format-text.ts';
 import { namesIn, textOf } from './host-files.ts';
 import { readUptimeMs } from './machine-id.ts';
-import { namesText, oneLine } from './format-text.ts';
+import { resolveInRoot } from './resolve-in-root.ts';
 
 /** The files that these programs lock while they change packages. apt holds the first one between its runs of dpkg, too. */
 const lockFiles = [

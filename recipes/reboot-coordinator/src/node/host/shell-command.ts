@@ -22,8 +22,8 @@ export interface CommandResult {
    * or `signal`.
    */
   readonly code: number | undefined;
-  /** `signalled`: another process has ended the command. `stopped`: `timeoutMs` or `signal` has. */
-  readonly kind: 'exited' | 'signalled' | 'stopped' | 'missing' | 'not started';
+  /** `signaled`: another process has ended the command. `stopped`: `timeoutMs` or `signal` has. */
+  readonly kind: 'exited' | 'signaled' | 'stopped' | 'missing' | 'not started';
   /** "exit code 3", "signal SIGKILL", "timeout after 10 min", "aborted", `there is no program "x"`. */
   readonly how: string;
   /** The beginning of standard output. */
@@ -119,7 +119,7 @@ function endOf(file: string, exit: Exit): Pick<CommandResult, 'kind' | 'code' | 
     return { kind: 'missing', code, how: `program "${file}" not found` };
   const how = exitText(file, exit);
   if (exit.error !== undefined) return { kind: 'not started', code, how };
-  return { kind: code === undefined ? 'signalled' : 'exited', code, how };
+  return { kind: code === undefined ? 'signaled' : 'exited', code, how };
 }
 
 class Deadline {

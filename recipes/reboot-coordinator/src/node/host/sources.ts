@@ -2,10 +2,10 @@ import { existsSync } from 'node:fs';
 import { isAbsolute } from 'node:path';
 import type { Need } from '../../agent/host.ts';
 import { PolicyError } from '../../policy/policy-error.ts';
-import { resolveInRoot } from './resolve-in-root.ts';
+import { oneLine } from './format-text.ts';
 import { hasPath, textOf } from './host-files.ts';
 import { hasNeedrestart, needrestartSource } from './needrestart.ts';
-import { oneLine } from './format-text.ts';
+import { resolveInRoot } from './resolve-in-root.ts';
 import {
   type CommandResult,
   failureOf,

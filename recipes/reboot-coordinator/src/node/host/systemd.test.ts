@@ -144,7 +144,7 @@ test('a host without systemd has no checks', async (t) => {
   assert.equal((await refusing.abilities()).refusesCommands, true);
 });
 
-test("until the boot has finished, a host is unhealthy, is not ready, and names the job", async (t) => {
+test('until the boot has finished, a host is unhealthy, is not ready, and names the job', async (t) => {
   const { root, host } = systemd(t, { checks: ['command:true'] });
   root.write(
     'list-jobs',
@@ -201,7 +201,7 @@ for (const [what, list, isDone] of [
   });
 }
 
-test("an unresponsive logind prevents the drain and the reboot, unless the host has no D-Bus", async (t) => {
+test('an unresponsive logind prevents the drain and the reboot, unless the host has no D-Bus', async (t) => {
   const { root, show, host } = systemd(t);
   root.write('reboot');
   show({ Id: 'dbus.socket' });

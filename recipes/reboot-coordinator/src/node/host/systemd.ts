@@ -1,6 +1,7 @@
 /** Queries the host's systemd. */
-import { hasPath } from './host-files.ts';
+
 import { namesText } from './format-text.ts';
+import { hasPath } from './host-files.ts';
 import { failureOf, isOnPath, runProgram } from './shell-command.ts';
 
 export interface SystemContext {

@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { durationText } from '../../policy/duration-text.ts';
 import { oneLine } from './format-text.ts';
-import { type CommandResult, type CommandOptions, runProgram } from './shell-command.ts';
+import { type CommandOptions, type CommandResult, runProgram } from './shell-command.ts';
 
 /** Sends a message to all users, and waits for the grace time, or until all have left. */
 export async function awaitUsers(graceMs: number, options: CommandOptions): Promise<void> {

@@ -44,7 +44,11 @@ interface Plan extends DryRun {
 export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
   const env = { ...given, ...nonInteractiveEnv };
   const skippedFile = 'skipped';
-  const run = (line: string, signal: AbortSignal, more?: NodeJS.ProcessEnv): Promise<CommandResult> =>
+  const run = (
+    line: string,
+    signal: AbortSignal,
+    more?: NodeJS.ProcessEnv,
+  ): Promise<CommandResult> =>
     runProgram(['sh', '-c', `umask 022; exec ${line} 2>&1`], {
       env: { ...env, ...more },
       signal,
@@ -73,7 +77,10 @@ export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
   };
 
   /** The blacklist takes only names, so a package goes on it once a dry run has chosen its blocked version. */
-  const list = async (blockedPackages: readonly string[], signal: AbortSignal): Promise<PendingUpdates> => {
+  const list = async (
+    blockedPackages: readonly string[],
+    signal: AbortSignal,
+  ): Promise<PendingUpdates> => {
     const skipped: string[] = [];
     const unrestricted = await dryRun(skipped, signal);
     let plan = unrestricted;
@@ -104,7 +111,10 @@ export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
     },
     changedAt: async () => Math.max(...(await Promise.all(inputs.map(changedAt)))),
     list: (blockedPackages, signal) =>
-      list(blockedPackages, signal).catch((error: Error) => ({ packages: [], fault: error.message })),
+      list(blockedPackages, signal).catch((error: Error) => ({
+        packages: [],
+        fault: error.message,
+      })),
     async installation(packages, blockedPackages) {
       // A restarted agent cannot repeat the dry run while dpkg is running or has been interrupted.
       const text = await readSmallFile(join(folder, skippedFile), listBytesMax);

@@ -80,7 +80,11 @@ export class DetachedJob {
     const startedAt = own?.startedAt ?? Date.now();
     if (!hasRun) await this.#start({ name, bootId, startedAt }, job);
     if (!(await this.#awaitExit(signal))) return undefined;
-    return { code: await this.#readNumber('code'), outputTail: await this.#outputTail(), startedAt };
+    return {
+      code: await this.#readNumber('code'),
+      outputTail: await this.#outputTail(),
+      startedAt,
+    };
   }
 
   async isRunning(): Promise<boolean> {

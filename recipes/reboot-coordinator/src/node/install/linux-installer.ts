@@ -144,7 +144,9 @@ export class LinuxInstaller implements Installer {
     this.#postponedBy = undefined;
     if (await this.isRunning())
       return { cause: 'installing', why: 'an installation from an earlier slot is still running' };
-    return (await packageObstacle(this.#options.root)) ?? (await this.#recentActivity()) ?? postponedBy;
+    return (
+      (await packageObstacle(this.#options.root)) ?? (await this.#recentActivity()) ?? postponedBy
+    );
   }
 
   async #recentActivity(): Promise<Obstacle | undefined> {

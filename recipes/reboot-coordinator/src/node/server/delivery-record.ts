@@ -36,7 +36,13 @@ export class DeliveryRecord {
     const was = await this.read(call);
     const { since = this.#client.clock.wall() } = was ?? {};
     const why = oneLine(fault.why, 200);
-    const record: DeliveryFailure = { to: this.#to, from, since, why, isDropped: fault.isPermanent };
+    const record: DeliveryFailure = {
+      to: this.#to,
+      from,
+      since,
+      why,
+      isDropped: fault.isPermanent,
+    };
     const text = JSON.stringify(record);
     if (text !== JSON.stringify(was))
       await this.#client.put(this.#key, text, call).catch(ignoreDenied);

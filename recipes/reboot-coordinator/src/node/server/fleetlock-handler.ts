@@ -6,10 +6,10 @@ import type { FleetLock, FleetLockAnswer } from '../../fleetlock/fleet-lock.ts';
 import type { GroupPolicy } from '../../policy/records/settings.ts';
 import {
   bodyBytesMax,
+  endpointIn,
   type FleetLockEndpoint,
   paramsIn,
   readBody,
-  endpointIn,
 } from './fleetlock-request.ts';
 
 export interface FleetLockHandlerOptions {

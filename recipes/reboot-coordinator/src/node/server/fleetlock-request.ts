@@ -89,7 +89,11 @@ export function paramsIn(body: Buffer): ParseResult<FleetLockParams> {
   }
   const { id, group } = params;
   if (typeof id !== 'string' || id === '') {
-    return refuse(400, 'bad_id', `client_params.id must be a non-empty string, not ${showValue(id)}`);
+    return refuse(
+      400,
+      'bad_id',
+      `client_params.id must be a non-empty string, not ${showValue(id)}`,
+    );
   }
   if (typeof group !== 'string' || !/^[a-zA-Z0-9.-]+$/.test(group)) {
     return refuse(

@@ -1,7 +1,7 @@
 import type { Fleet } from '../../policy/fleet.ts';
-import { type Incident, incidentsIn } from '../../policy/incidents.ts';
-import { type GroupDiagnosis, diagnoseGroups, fleetProblems } from '../../policy/problems.ts';
 import { doubtKinds, firstOf, type HostProblem } from '../../policy/host-problems.ts';
+import { type Incident, incidentsIn } from '../../policy/incidents.ts';
+import { diagnoseGroups, fleetProblems, type GroupDiagnosis } from '../../policy/problems.ts';
 import { stateOf } from '../../policy/records/phases.ts';
 import { hostStates } from '../../policy/records/records.ts';
 import { policyDefaults } from '../../policy/records/settings.ts';
@@ -93,14 +93,22 @@ export function fleetMetrics(readings: FleetReadings): string {
 }
 
 /** Counts the hosts of each group that have such a problem. */
-function hostsWith(found: readonly GroupDiagnosis[], isChosen: (one: HostProblem) => boolean): Sample[] {
+function hostsWith(
+  found: readonly GroupDiagnosis[],
+  isChosen: (one: HostProblem) => boolean,
+): Sample[] {
   return found.map(({ group, ofHosts }) => [
     `group="${escaped(group.name)}"`,
     ofHosts.filter(isChosen).length,
   ]);
 }
 
-function addFleetMetrics(page: Page, fleet: Fleet, found: readonly GroupDiagnosis[], now: number): void {
+function addFleetMetrics(
+  page: Page,
+  fleet: Fleet,
+  found: readonly GroupDiagnosis[],
+  now: number,
+): void {
   const groups = found.map(({ group }) => group);
   const ofEach = (value: (group: (typeof groups)[number]) => number): Sample[] =>
     groups.map((group) => [`group="${escaped(group.name)}"`, value(group)]);

@@ -12,8 +12,8 @@ import {
   parseAddress,
 } from '@lockstep/client/internal';
 import { coordinate } from '../../coordinator/coordinate.ts';
-import { isAuthError } from '../../coordinator/while-elected.ts';
 import { CoordinatorMonitor } from '../../coordinator/coordinator-monitor.ts';
+import { isAuthError } from '../../coordinator/while-elected.ts';
 import { FleetLock } from '../../fleetlock/fleet-lock.ts';
 import { FleetView } from '../../store/fleet-view.ts';
 import { conditionCheck } from '../host/conditions.ts';

@@ -5,7 +5,7 @@ import { FleetKeys } from '../../policy/records/keys.ts';
 import { readWebhooks, webhookUrl } from '../../store/webhooks.ts';
 import { DeliveryRecord } from './delivery-record.ts';
 import { notificationOf } from './notification.ts';
-import { type PostFailure, httpPost } from './webhook-post.ts';
+import { httpPost, type PostFailure } from './webhook-post.ts';
 
 const answerMsMax = 15_000;
 

@@ -4,7 +4,7 @@ import type { Notification } from './notification.ts';
 const discordCharactersMax = 2_000;
 
 /**
- * Returns the JSON body for a webhook. Chat services are recognised by the path of the URL, also behind a proxy. Slack,
+ * Returns the JSON body for a webhook. Chat services are recognized by the path of the URL, also behind a proxy. Slack,
  * Discord and Teams ignore the other fields; Google Chat refuses them.
  */
 export function webhookBody({ pathname }: URL, message: Notification): object {

@@ -7,11 +7,11 @@ import type { HistoryKind } from '../../policy/records/records.ts';
 import { FleetClock } from '../../store/fleet-clock.ts';
 import { entryIn, revisionIn } from '../../store/history.ts';
 import { webhookUrl } from '../../store/webhooks.ts';
+import { Deduplicator } from './deduplicator.ts';
 import { DeliveryRecord, hashOf } from './delivery-record.ts';
 import type { NotificationCounts } from './metrics.ts';
 import { type Notification, notificationOf } from './notification.ts';
-import { Deduplicator } from './deduplicator.ts';
-import { type PostFailure, httpPost, type Post } from './webhook-post.ts';
+import { httpPost, type Post, type PostFailure } from './webhook-post.ts';
 
 export interface WebhookSettings {
   readonly fleet: string;

@@ -6,7 +6,7 @@ import { textOf } from '../host/host-files.ts';
 import { compareKernels } from '../host/kernel-versions.ts';
 import { runningKernel } from '../host/kernels.ts';
 import { writeSmallFile } from '../host/small-file.ts';
-import { environmentPath, readEnvironment, type GrubVariables } from './grub-environment.ts';
+import { environmentPath, type GrubVariables, readEnvironment } from './grub-environment.ts';
 
 /** GRUB reads this file before the trial boot settings, which override it. */
 const pinPath = '/etc/default/grub.d/zz-before-lockstep.cfg';

@@ -17,8 +17,8 @@ import { failedTrialKernel } from './failed-kernel.ts';
 import {
   changeEnvironment,
   environmentPath,
-  readEnvironment,
   type GrubVariables,
+  readEnvironment,
 } from './grub-environment.ts';
 
 const noTrial = { next_entry: undefined, lockstep_trial: undefined };
@@ -75,7 +75,7 @@ export class GrubTrials implements TrialBoot {
     ];
     if (kernels === undefined) return undefined;
     const { running } = kernels;
-    // Without trials GRUB would start this kernel, which may have another flavour.
+    // Without trials GRUB would start this kernel, which may have another flavor.
     const first = kernelOfEntry(await readConfig(this.#root), '0') ?? running;
     const isInstalled = await this.#isInstalled(first);
     const newest =

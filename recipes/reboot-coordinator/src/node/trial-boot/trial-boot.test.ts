@@ -85,7 +85,7 @@ test(
   },
 );
 
-test('a newer kernel of another flavour gets a trial if it heads the menu', onLinux, async (t) => {
+test('a newer kernel of another flavor gets a trial if it heads the menu', onLinux, async (t) => {
   const { root, system, host, boot } = debian(t);
   const cloud = '6.1.0-59-cloud-amd64';
   rmSync(`${root.path}/boot/vmlinuz-${next}`);
@@ -100,7 +100,7 @@ test('a newer kernel of another flavour gets a trial if it heads the menu', onLi
 
 const stopped = { versions: [next], packages: [] };
 
-test("a host stays on the working kernel while the new one is blocked", onLinux, async (t) => {
+test('a host stays on the working kernel while the new one is blocked', onLinux, async (t) => {
   const { root, system, boot } = debian(t);
   const options = { trialBoot: true, sources: [debianSource], rebootCommand: 'true' };
   const host = new LinuxHost({ ...system, ...options });
@@ -123,7 +123,7 @@ test("a host stays on the working kernel while the new one is blocked", onLinux,
   assert.match(await need(), new RegExp(`"yes".*"target":"${next}"`), 'after the stop');
 });
 
-test("a block cancels a prepared trial boot", onLinux, async (t) => {
+test('a block cancels a prepared trial boot', onLinux, async (t) => {
   const { system, host, boot } = debian(t);
   await switchTrialsOn(system);
   await host.reboot(facts, t.signal);
@@ -132,7 +132,7 @@ test("a block cancels a prepared trial boot", onLinux, async (t) => {
   assert.equal(await boot(), old);
 });
 
-test("a kernel newer than the blocked one gets a trial boot", onLinux, async (t) => {
+test('a kernel newer than the blocked one gets a trial boot', onLinux, async (t) => {
   const { system, host, boot } = debian(t);
   await switchTrialsOn(system);
   host.holdBack({ versions: ['6.1.0-58.1-amd64'], packages: [] });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Schedule } from './schedule.ts';
 import { storedCalendar } from './normalize-window.ts';
+import { Schedule } from './schedule.ts';
 
 const stored = (text: string) => storedCalendar({ windows: [text] }).windows;
 
@@ -40,7 +40,7 @@ test('a span over several days is open without interruption', () => {
   });
 });
 
-test("ambiguous and invalid windows are rejected with a remedy", () => {
+test('ambiguous and invalid windows are rejected with a remedy', () => {
   for (const [typed = '', remedy = ''] of [
     ['Mon 2-4am', '02:00-16:00'],
     ['Mon 2:00-4pm', '02:00-16:00'],

@@ -1,6 +1,6 @@
 import type { Calendar } from '../records/settings.ts';
-import { WindowSet, Recurrence, type Span } from './window-set.ts';
 import { readWindow } from './window.ts';
+import { Recurrence, type Span, WindowSet } from './window-set.ts';
 import { dayMs, Zone } from './zone-time.ts';
 
 /** Whether reboots may start at a given time. Times are Unix timestamps in milliseconds. */

@@ -9,27 +9,27 @@ import {
   failureOf,
   type Health,
   type HealthField,
-  type SlotPhase,
   holdsSlot,
   type OverdueStep,
   type Phase,
   type PhaseField,
-  type SoakState,
-  soakStateOf,
   type RegisteredHost,
   type Request,
   requestOf,
+  type SlotPhase,
   type SlotStep,
+  type SoakState,
+  soakStateOf,
   stateOf,
 } from './phases.ts';
 import {
   type Failure,
   type Grant,
-  reasonOrDefault,
   type HostRecord,
   type Order,
   orderText,
   type RebootRequest,
+  reasonOrDefault,
 } from './records.ts';
 
 type StoredPhase = Pick<HostRecord, PhaseField>;

@@ -3,9 +3,9 @@
 import type { FleetHost } from '../fleet-host.ts';
 import { holdsSlot, type Phase, requestOf, slotOf } from '../records/phases.ts';
 import type { BackendReport, HostRecord, SharedBackend } from '../records/records.ts';
-import { type Block, lastingReason } from './wait-reason.ts';
-import type { HostContext } from './rule-context.ts';
 import { fullGroup, ignoredBy } from './limit-rules.ts';
+import type { HostContext } from './rule-context.ts';
+import { type Block, lastingReason } from './wait-reason.ts';
 
 export interface OtherHost {
   readonly record: Pick<HostRecord, 'id' | 'name' | 'group'>;
@@ -29,7 +29,10 @@ interface DrainCandidate {
 const deployGraceMs = 5 * 60_000;
 
 /** @param ahead the hosts whose slots come first. */
-export function shortageOf(own: DrainCandidate, ahead: readonly OtherHost[]): BackendShortage | undefined {
+export function shortageOf(
+  own: DrainCandidate,
+  ahead: readonly OtherHost[],
+): BackendShortage | undefined {
   for (const backend of own.shared.filter(({ isUsed }) => isUsed)) {
     const leaving = ahead.filter((other) => mayLeave(other, backend, own));
     if (backend.spares <= leaving.length) return { backend, why: shortageText(backend, leaving) };
@@ -40,7 +43,11 @@ export function shortageOf(own: DrainCandidate, ahead: readonly OtherHost[]): Ba
 /**
  * Returns whether a host that is going down may still be included in the backend's `spares` count.
  */
-function mayLeave({ record, phase }: OtherHost, backend: SharedBackend, own: DrainCandidate): boolean {
+function mayLeave(
+  { record, phase }: OtherHost,
+  backend: SharedBackend,
+  own: DrainCandidate,
+): boolean {
   if (!holdsSlot(phase)) return false;
   const isNamed = phase.slot.backends?.includes(backend.name);
   // 1.3 agents report their backends only when they start to drain, and older ones never do.

@@ -3,15 +3,15 @@
  * an update, and otherwise becomes the canary itself.
  */
 
-import { hasLeft } from '../departed-hosts.ts';
-import { type FleetHost, isConnected, nameOf, availabilityOf } from '../fleet-host.ts';
 import { healthyMsOf, passesOf } from '../canary-passes.ts';
-import { holdsSlot, requestOf } from '../records/phases.ts';
-import type { HostRecord, CanaryPass } from '../records/records.ts';
-import { policyDefaults } from '../records/settings.ts';
+import { hasLeft } from '../departed-hosts.ts';
+import { availabilityOf, type FleetHost, isConnected, nameOf } from '../fleet-host.ts';
 import { downSentence } from '../host-text.ts';
-import { type Block, lastingReason } from './wait-reason.ts';
+import { holdsSlot, requestOf } from '../records/phases.ts';
+import type { CanaryPass, HostRecord } from '../records/records.ts';
+import { policyDefaults } from '../records/settings.ts';
 import type { CanaryResult, HostContext } from './rule-context.ts';
+import { type Block, lastingReason } from './wait-reason.ts';
 
 interface CanaryContext extends HostContext {
   readonly canary: string;
@@ -53,7 +53,10 @@ function headStart(what: CanaryContext, requestedAt: number): Block | undefined 
   const { group, canary, forMs, now } = what;
   const until = requestedAt + Math.min(forMs, policyDefaults.headStartMsMax);
   if (canary === group.name || now >= until) return undefined;
-  return canaryWait(`canary group ${canary} may also get this update and would test it first`, until);
+  return canaryWait(
+    `canary group ${canary} may also get this update and would test it first`,
+    until,
+  );
 }
 
 function unknownTarget(canary: string): Block {
@@ -187,7 +190,9 @@ function canaryWait(message: string, until?: number): Block {
 function waitForCanary(first: FleetHost | undefined, update: string): Block | undefined {
   if (first === undefined) return undefined;
   const isLost = availabilityOf(first) === 'lost';
-  return isLost ? canaryDownReason(first) : canaryWait(`${nameOf(first)} is the canary for ${update}`);
+  return isLost
+    ? canaryDownReason(first)
+    : canaryWait(`${nameOf(first)} is the canary for ${update}`);
 }
 
 function canaryDownReason(host: FleetHost): Block {

@@ -1,23 +1,23 @@
 import type { Fleet } from '../fleet.ts';
 import type { FleetGroup } from '../fleet-group.ts';
-import { type FleetHost, ignoresWindows, availabilityOf } from '../fleet-host.ts';
+import { availabilityOf, type FleetHost, ignoresWindows } from '../fleet-host.ts';
 import { compareEntries, type QueueEntry } from '../host-queue.ts';
 import { policyDefaults } from '../records/settings.ts';
 import { decodeHost } from '../records/stored-host.ts';
-import { grantSlot } from '../steps/slots.ts';
 import type { IgnoredHosts } from '../slot-usage.ts';
+import { grantSlot } from '../steps/slots.ts';
 import { backendNamesOf } from './backends.ts';
-import { type Block, isWindowReason, noCoordinator } from './wait-reason.ts';
 import type { Circumstances } from './circumstances.ts';
-import { budgetAtRisk, budgetsOf, pendingRerunsText, ignoredBy } from './limit-rules.ts';
+import { budgetAtRisk, budgetsOf, ignoredBy, pendingRerunsText } from './limit-rules.ts';
 import {
-  waitReasonsOf,
   fleetWaitReasons,
   groupWaitReasons,
   neighborWaitReasons,
   sharedWaitReasons,
+  waitReasonsOf,
   zoneWaitReasons,
 } from './rules.ts';
+import { type Block, isWindowReason, noCoordinator } from './wait-reason.ts';
 
 export interface Granting {
   readonly host: FleetHost;
@@ -89,7 +89,10 @@ interface Candidate {
   readonly one: QueueEntry;
 }
 
-function nextCandidate(fleet: Fleet, { waiting, closed, what, wake }: GrantSearch): Candidate | undefined {
+function nextCandidate(
+  fleet: Fleet,
+  { waiting, closed, what, wake }: GrantSearch,
+): Candidate | undefined {
   let best: Candidate | undefined;
   for (const group of waiting) {
     if (closed.has(group)) continue;

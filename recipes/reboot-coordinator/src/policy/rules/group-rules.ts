@@ -1,15 +1,15 @@
 /** The rules about a whole group or the fleet, except for limits. Each exported function is a row of the table in `rules.ts`. */
 
-import { localTimeText, displayTimeZone } from '../calendar/format-time.ts';
+import { displayTimeZone, localTimeText } from '../calendar/format-time.ts';
+import { failuresText, groupRemedy, resumeGroupRemedy } from '../failure-text.ts';
 import { nameOf } from '../fleet-host.ts';
 import type { FleetState } from '../fleet-state.ts';
+import { summarizeFailures } from '../records/blocks-and-halts.ts';
 import { stateOf } from '../records/phases.ts';
 import type { PaceRecord, UnmetCondition } from '../records/records.ts';
 import { policyDefaults } from '../records/settings.ts';
-import { summarizeFailures } from '../records/blocks-and-halts.ts';
-import { groupRemedy, resumeGroupRemedy, failuresText } from '../failure-text.ts';
-import { type Block, lastingReason, pausedReason } from './wait-reason.ts';
 import type { FleetContext, GroupContext } from './rule-context.ts';
+import { type Block, lastingReason, pausedReason } from './wait-reason.ts';
 
 export function unreadableRecords({ fleet }: FleetContext): Block[] {
   return [...fleet.unreadable].map(([key, why]) =>
@@ -28,7 +28,10 @@ function unreadableRemedy({ keys }: FleetState, key: string): string {
 export function undeclared({ group }: GroupContext): Block | undefined {
   if (group.policy !== undefined) return undefined;
   const remedy = `lockstep reboot groups set ${group.name} --limit 1`;
-  return lastingReason('undeclared_group', `${group.title} is not declared; to declare it, run: ${remedy}`);
+  return lastingReason(
+    'undeclared_group',
+    `${group.title} is not declared; to declare it, run: ${remedy}`,
+  );
 }
 
 export function pausedFleet({ fleet: { paused: pause, policy } }: FleetContext): Block | undefined {
@@ -128,5 +131,8 @@ function conditionWaitReason(
   if (conditions.length === 0 || unmet === undefined) return undefined;
   if (now >= unmet.at + policyDefaults.conditionAgeMs) return undefined;
   const message = `a condition is not met: ${unmet.why}`;
-  return { ...lastingReason('condition', message), until: unmet.at + policyDefaults.conditionRetryMs };
+  return {
+    ...lastingReason('condition', message),
+    until: unmet.at + policyDefaults.conditionRetryMs,
+  };
 }

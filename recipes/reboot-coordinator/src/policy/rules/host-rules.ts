@@ -1,27 +1,27 @@
 /** The rules about a single host. Each function is a row of the table in `rules.ts`. */
 
-import { localTimeText, displayTimeZone } from '../calendar/format-time.ts';
+import { displayTimeZone, localTimeText } from '../calendar/format-time.ts';
 import { removalTimeOf } from '../departed-hosts.ts';
+import { failuresText, newerVersionHint, retryRemedy } from '../failure-text.ts';
 import {
+  availabilityOf,
   type FleetHost,
   isConnected,
   isQuarantined,
   isUnproven,
   nameOf,
   notBeforeOf,
-  availabilityOf,
 } from '../fleet-host.ts';
 import type { FleetState } from '../fleet-state.ts';
+import { hostWord, quarantineTexts } from '../host-text.ts';
+import { blockedPackagesOf, isOnlyForNewKernel } from '../records/blocks-and-halts.ts';
 import { packagesText } from '../records/packages.ts';
 import { requestOf } from '../records/phases.ts';
 import { quoteVersion } from '../records/records.ts';
 import { type GroupPolicy, policyDefaults } from '../records/settings.ts';
-import { isOnlyForNewKernel, blockedPackagesOf } from '../records/blocks-and-halts.ts';
-import { hostWord, quarantineTexts } from '../host-text.ts';
 import { obstacleOf } from '../steps/patch-issues.ts';
-import { newerVersionHint, retryRemedy, failuresText } from '../failure-text.ts';
-import { type Block, lastingReason, pausedReason, withRemedy } from './wait-reason.ts';
 import type { HostContext, HostOnlyContext } from './rule-context.ts';
+import { type Block, lastingReason, pausedReason, withRemedy } from './wait-reason.ts';
 
 function timeZoneOf({ fleet, group }: HostOnlyContext): string {
   return displayTimeZone([group.policy ?? {}, fleet.policy]);
@@ -80,7 +80,10 @@ export function versionWaitReasons(fleet: FleetState, version: string, timeZone:
 
 function blockedReason(fleet: FleetState, version: string, what: string): Block {
   const reason = failuresText(fleet, fleet.versions.stopOf(version, 0), version);
-  const waitReason = lastingReason('version_blocked', `${what} is blocked: ${reason}; ${newerVersionHint}`);
+  const waitReason = lastingReason(
+    'version_blocked',
+    `${what} is blocked: ${reason}; ${newerVersionHint}`,
+  );
   return withRemedy({ ...waitReason, version }, retryRemedy(version));
 }
 
@@ -123,7 +126,9 @@ export function soakingText(policy: GroupPolicy | undefined): string {
 }
 
 /** Someone may be working on an unhealthy host, so it reboots only at an operator's request. */
-export function unhealthy({ host: { health, ordered, record } }: HostOnlyContext): Block | undefined {
+export function unhealthy({
+  host: { health, ordered, record },
+}: HostOnlyContext): Block | undefined {
   if (health.kind !== 'unhealthy' || ordered !== undefined) return undefined;
   if (health.cause === 'returning') return { kind: 'later', message: health.why };
   if (health.cause === 'balancer') return lastingReason('red', health.why);
@@ -161,10 +166,14 @@ export function storeMember({ fleet, host, memberFault, ignored }: HostContext):
     return isRebooting ? { kind: 'members', message } : lastingReason('members', message);
   };
   if (memberFault !== undefined) return waitReason(memberFault);
-  const down = others.find((other) => availabilityOf(other) === 'busy' || availabilityOf(other) === 'lost');
+  const down = others.find(
+    (other) => availabilityOf(other) === 'busy' || availabilityOf(other) === 'lost',
+  );
   return (
     down &&
-    waitReason(`${nameOf(down)}, which runs member ${down.record.member}, is down or about to reboot`)
+    waitReason(
+      `${nameOf(down)}, which runs member ${down.record.member}, is down or about to reboot`,
+    )
   );
 }
 

@@ -35,7 +35,11 @@ interface LimitScope {
  * Returns how many hosts may be down at the same time. @param unlimited the result if there is no
  * limit.
  */
-export function downMax(usage: SlotUsage, { limit, writeOff = 0 }: Limits, unlimited: number): number {
+export function downMax(
+  usage: SlotUsage,
+  { limit, writeOff = 0 }: Limits,
+  unlimited: number,
+): number {
   return limit === undefined ? unlimited : usage.slots(limit) + writeOff;
 }
 

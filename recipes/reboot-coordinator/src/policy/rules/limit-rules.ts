@@ -3,14 +3,14 @@
 import type { FleetGroup } from '../fleet-group.ts';
 import { type FleetHost, nameOf } from '../fleet-host.ts';
 import type { FleetState } from '../fleet-state.ts';
+import { downSentence } from '../host-text.ts';
 import { showLimit } from '../records/limit.ts';
 import { holdsSlot, slotOf } from '../records/phases.ts';
 import type { HostRecord } from '../records/records.ts';
 import { type Limit, type PastLimits, policyDefaults } from '../records/settings.ts';
-import { downSentence } from '../host-text.ts';
 import type { IgnoredHosts, SlotUsage } from '../slot-usage.ts';
-import type { Block } from './wait-reason.ts';
 import type { FleetContext, GroupContext, ZoneContext } from './rule-context.ts';
+import type { Block } from './wait-reason.ts';
 
 /** Hosts that share a limit. */
 export interface SlotBudget {
@@ -27,7 +27,10 @@ function groupBudget({ title: what, usage, limit, policy }: FleetGroup): SlotBud
   return limit && { kind: 'full', what, usage, limit, writeOff };
 }
 
-function zoneBudget({ zones, policy }: FleetState, zone: string | undefined): SlotBudget | undefined {
+function zoneBudget(
+  { zones, policy }: FleetState,
+  zone: string | undefined,
+): SlotBudget | undefined {
   const { zoneLimit: limit } = policy;
   const usage = zone === undefined ? undefined : zones.get(zone);
   const what = `zone ${JSON.stringify(zone)}`;
@@ -103,7 +106,10 @@ function downText({ hosts }: FleetState, { usage }: SlotBudget, ignored?: Ignore
  * Returns the first budget that would be exhausted if the hosts rerunning their checks turned out
  * to be down.
  */
-export function budgetAtRisk(budgets: readonly SlotBudget[], ignored: IgnoredHosts): SlotBudget | undefined {
+export function budgetAtRisk(
+  budgets: readonly SlotBudget[],
+  ignored: IgnoredHosts,
+): SlotBudget | undefined {
   return budgets.find(({ usage, limit, writeOff }) => {
     const asked = usage.count('asked', ignored);
     return asked > 0 && usage.isFull(limit, writeOff - asked, ignored);

@@ -6,7 +6,7 @@ import { holdsSlot } from '../records/phases.ts';
 import type { Verdict } from '../records/records.ts';
 import type { IgnoredHosts } from '../slot-usage.ts';
 import type { Circumstances } from './circumstances.ts';
-import { budgetAtRisk, budgetsOf, pendingRerunsText, ignoredBy } from './limit-rules.ts';
+import { budgetAtRisk, budgetsOf, ignoredBy, pendingRerunsText } from './limit-rules.ts';
 import { waitReasonsOf } from './rules.ts';
 
 export interface RecheckInput {
@@ -53,9 +53,11 @@ export function recheckAfterDrain(
   if (reasons.length === 0 && atRisk === undefined)
     return suspects.length === 0 ? { at: what.now } : { at: what.now, suspects };
   // Even a rejection waits for the responses, so that it lists all suspects.
-  const isAwaited = unhealthy.some(isRerunPending) || budgets.some(({ usage }) => usage.count('asked') > 0);
+  const isAwaited =
+    unhealthy.some(isRerunPending) || budgets.some(({ usage }) => usage.count('asked') > 0);
   if (isAwaited && !isLate) return undefined;
-  if (reasons.length === 0 && atRisk !== undefined) reasons.push(pendingRerunsText(atRisk, ignored));
+  if (reasons.length === 0 && atRisk !== undefined)
+    reasons.push(pendingRerunsText(atRisk, ignored));
   return { at: what.now, whyNot: joinReasons(reasons), suspects };
 }
 
@@ -64,7 +66,11 @@ export function recheckAfterDrain(
  * that are down don't count against a host whose own checks are failing: it couldn't serve in their
  * place, and only {@link recheckAfterDrain} can tell whether its drain is the cause.
  */
-export function recheckDuringDrain(fleet: Fleet, host: FleetHost, what: Circumstances): Verdict | undefined {
+export function recheckDuringDrain(
+  fleet: Fleet,
+  host: FleetHost,
+  what: Circumstances,
+): Verdict | undefined {
   const { phase } = host;
   if (!('wait' in phase) || phase.wait === undefined) return undefined;
   const own = ignoredBy(host);
@@ -129,5 +135,9 @@ function groupText({ record }: FleetHost): string {
 
 /** Agents before 1.1 don't respond while unhealthy, and don't record `since` either. */
 function isRerunPending({ health, alive }: FleetHost): boolean {
-  return health.kind === 'unhealthy' && health.since !== undefined && isRerunRequested(health, alive?.session);
+  return (
+    health.kind === 'unhealthy' &&
+    health.since !== undefined &&
+    isRerunRequested(health, alive?.session)
+  );
 }

@@ -5,12 +5,18 @@
 
 import { ignoresWindows } from '../fleet-host.ts';
 import { lastServer } from './backends.ts';
-import { type Block, isWindowReason } from './wait-reason.ts';
 import { canaryWaitReason } from './canary.ts';
-import type { FleetContext, GroupContext, HostContext, HostOnlyContext, ZoneContext } from './rule-context.ts';
 import * as group from './group-rules.ts';
 import * as host from './host-rules.ts';
 import * as limits from './limit-rules.ts';
+import type {
+  FleetContext,
+  GroupContext,
+  HostContext,
+  HostOnlyContext,
+  ZoneContext,
+} from './rule-context.ts';
+import { type Block, isWindowReason } from './wait-reason.ts';
 
 /** The second stage is the recheck of a host that has drained. */
 export type Stage = 'grant' | 'verdict';
@@ -32,7 +38,7 @@ const rules: {
   readonly own: readonly Rule<HostOnlyContext>[];
   readonly group: readonly Rule<GroupContext>[];
   readonly zone: readonly Rule<ZoneContext>[];
-  readonly neighbours: readonly Rule<HostContext>[];
+  readonly neighbors: readonly Rule<HostContext>[];
   readonly fleet: readonly Rule<FleetContext>[];
 } = {
   own: [
@@ -64,7 +70,7 @@ const rules: {
     { stages: both, find: limits.fullZone },
     { stages: grant, find: limits.raisedZoneLimit },
   ],
-  neighbours: [
+  neighbors: [
     { stages: both, find: host.storeMember },
     { stages: both, find: lastServer },
     { stages: both, find: canaryWaitReason },
@@ -94,7 +100,7 @@ function evaluatorFor<Case>(some: readonly Rule<Case>[]): (what: Case, stage?: S
 export const ownWaitReasons = evaluatorFor(rules.own);
 export const groupWaitReasons = evaluatorFor(rules.group);
 export const zoneWaitReasons = evaluatorFor(rules.zone);
-export const neighborWaitReasons = evaluatorFor(rules.neighbours);
+export const neighborWaitReasons = evaluatorFor(rules.neighbors);
 export const fleetWaitReasons = evaluatorFor(rules.fleet);
 
 /** The group's and the fleet's wait reasons, which many hosts share. */

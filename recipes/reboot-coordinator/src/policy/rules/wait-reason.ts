@@ -1,6 +1,6 @@
 import { localTimeText } from '../calendar/format-time.ts';
-import { type Order, orderText } from '../records/records.ts';
 import { waitersText } from '../host-text.ts';
+import { type Order, orderText } from '../records/records.ts';
 
 /** The kind of wait reason. Also used as a metric label, so the set must stay small. */
 export type BlockKind =
@@ -83,7 +83,10 @@ export function pausedReason(what: string, order: Order, scope: string, timeZone
   const { until } = order;
   const end = until === undefined ? '' : `, until ${localTimeText(until, timeZone)}`;
   const message = `${what} is paused by ${orderText(order)}${end}`;
-  return withRemedy({ kind: 'paused', message }, `to continue, run lockstep reboot resume ${scope}`);
+  return withRemedy(
+    { kind: 'paused', message },
+    `to continue, run lockstep reboot resume ${scope}`,
+  );
 }
 
 export const noCoordinator: Block = {

@@ -105,7 +105,8 @@ function blameRelease(host: RegisteredHost, isAlive: boolean, at: number): Blame
   const { id, name = id, via, phase, health } = host;
   // A host with a failure has already been counted.
   if (via !== 'agent' || 'failure' in phase) return undefined;
-  const isFailing = phase.kind === 'verifying' && health.kind === 'unhealthy' && health.cause === 'check';
+  const isFailing =
+    phase.kind === 'verifying' && health.kind === 'unhealthy' && health.cause === 'check';
   if (isAlive && !isFailing) return undefined;
   const failure = blameSlot(host, `${name} was written off before it recovered`, at);
   return failure?.version === undefined ? undefined : failure;

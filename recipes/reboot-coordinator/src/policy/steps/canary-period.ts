@@ -3,7 +3,7 @@
  * `canaryForMs`. During that time, a persistently failing check is blamed on the update.
  */
 import { packagesMax, updateName } from '../records/packages.ts';
-import type { SlotPhase, RegisteredHost } from '../records/phases.ts';
+import type { RegisteredHost, SlotPhase } from '../records/phases.ts';
 import { blame, recentUpdate } from './blame.ts';
 import { isOlder, withHealthyTimeReset } from './healthy-time.ts';
 import type { Step } from './step.ts';
@@ -68,7 +68,10 @@ export function withProbation(host: RegisteredHost, at: number): RegisteredHost 
  * Records when the checks started failing during the canary period; undefined if they pass or no
  * update is to blame.
  */
-export function withFailingSince(host: RegisteredHost, redSince: number | undefined): RegisteredHost {
+export function withFailingSince(
+  host: RegisteredHost,
+  redSince: number | undefined,
+): RegisteredHost {
   const { trying } = host;
   return trying === undefined ? host : { ...host, trying: { ...trying, redSince } };
 }

@@ -4,7 +4,7 @@ import { type FleetHost, isOutOfRotation } from '../fleet-host.ts';
 import { type OverdueStep, type RegisteredHost, slotOf, stateOf } from '../records/phases.ts';
 import { policyDefaults } from '../records/settings.ts';
 import { decodeHost } from '../records/stored-host.ts';
-import { returnSlot, markOverdue } from './slots.ts';
+import { markOverdue, returnSlot } from './slots.ts';
 import type { Step } from './step.ts';
 
 export interface ExpiredSlot {
@@ -54,7 +54,8 @@ function timedStepOf({ phase }: FleetHost): OverdueStep | undefined {
 function expiryStepOf(fleet: Fleet, host: FleetHost, now: number): Step {
   const [late, step] = [decodeHost(host.record), timedStepOf(host)];
   if (step === undefined) return expireUnusedSlot(late, now);
-  const waitsForBalancer = step === 'verifying' && host.alive !== undefined && isOutOfRotation(host);
+  const waitsForBalancer =
+    step === 'verifying' && host.alive !== undefined && isOutOfRotation(host);
   // A slow installation may still succeed. An agent that cannot read its records cannot finish.
   const isExcused =
     fleet.unreadable.size > 0 || host.phase.kind === 'installing' || waitsForBalancer;

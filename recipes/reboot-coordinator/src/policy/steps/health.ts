@@ -2,11 +2,11 @@
 
 import {
   type Health,
+  type HealthFailure,
   holdsSlot,
+  type RegisteredHost,
   type SoakState,
   soakStateOf,
-  type HealthFailure,
-  type RegisteredHost,
 } from '../records/phases.ts';
 import { withFailingSince } from './canary-period.ts';
 import {
@@ -56,16 +56,26 @@ export function recordHealth(
 /** Records why a host with a slot isn't serving. Pass undefined if it is. */
 export function recordCheck(host: RegisteredHost, found: HealthFailure | undefined): Step {
   const soak = soakStateOf(host.health);
-  return { host: { ...host, health: found === undefined ? soak : unhealthy(found, undefined, soak) } };
+  return {
+    host: { ...host, health: found === undefined ? soak : unhealthy(found, undefined, soak) },
+  };
 }
 
 /** Like {@link recordCheck}, but a failure is blamed on the update. */
-export function recordUpdateCheck(host: RegisteredHost, found: HealthFailure | undefined, at: number): Step {
+export function recordUpdateCheck(
+  host: RegisteredHost,
+  found: HealthFailure | undefined,
+  at: number,
+): Step {
   const failingSince = found?.cause === 'check' ? (host.trying?.redSince ?? at) : undefined;
   return recordCheck(withFailingSince(host, failingSince), found);
 }
 
-function unhealthy({ cause, why }: HealthFailure, since: number | undefined, soak: SoakState): Health {
+function unhealthy(
+  { cause, why }: HealthFailure,
+  since: number | undefined,
+  soak: SoakState,
+): Health {
   return { kind: 'unhealthy', cause, why: why.slice(0, 500) || 'red', since, soak };
 }
 

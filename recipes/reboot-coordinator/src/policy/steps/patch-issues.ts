@@ -1,6 +1,6 @@
 /** The reasons why a host may be unpatched, stored as `unknownNeed`, and how each is handled. */
 import type { RegisteredHost } from '../records/phases.ts';
-import type { PatchIssueCause, HostRecord } from '../records/records.ts';
+import type { HostRecord, PatchIssueCause } from '../records/records.ts';
 import type { Step } from './step.ts';
 
 type StoredPatchIssue = NonNullable<HostRecord['unknownNeed']>;
@@ -34,7 +34,10 @@ const rules: Readonly<Record<PatchIssueCause, Rule>> = {
 /** The rule for a failing source, and for causes added by later versions. */
 const ruleDefault: Rule = { holdsBack: 'no', quietMs: 0 };
 
-export const unanswered: PatchIssue = { cause: 'unanswered', why: 'its sources have not answered yet' };
+export const unanswered: PatchIssue = {
+  cause: 'unanswered',
+  why: 'its sources have not answered yet',
+};
 
 function ruleOf({ cause, why }: PatchIssue): Rule {
   // Version 1.1 writes no cause.

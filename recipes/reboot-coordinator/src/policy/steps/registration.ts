@@ -6,7 +6,12 @@ import { holdsSlot, type RegisteredHost, slotOf } from '../records/phases.ts';
 import type { HostRecord, RefusedMachine } from '../records/records.ts';
 import { blame, type EventContext, type StartEvent } from './blame.ts';
 import { withProbation } from './canary-period.ts';
-import { withClockPaused, withClockRestarted, withHealthyTimeReset, withVersion } from './healthy-time.ts';
+import {
+  withClockPaused,
+  withClockRestarted,
+  withHealthyTimeReset,
+  withVersion,
+} from './healthy-time.ts';
 import type { Step } from './step.ts';
 
 /** The properties that a host reports when it registers. */
@@ -27,7 +32,9 @@ export interface HostFacts {
 }
 
 /** What an agent knows about the circumstances of its start. */
-export interface StartContext extends Pick<EventContext, 'isPaused'>, Pick<StartEvent, 'trialBoot'> {
+export interface StartContext
+  extends Pick<EventContext, 'isPaused'>,
+    Pick<StartEvent, 'trialBoot'> {
   /** Whether an operator has requested a reboot of the host. */
   readonly isRequested?: boolean | undefined;
   /** See `MachineFacts`. */

@@ -18,7 +18,11 @@ export type RequestFields = Pick<
 >;
 
 /** Requests a reboot. A repeated request keeps the host's place in the queue. Returns undefined if nothing changes. */
-export function requestReboot(host: RegisteredHost, wanted: RequestFields, at: number): Step | undefined {
+export function requestReboot(
+  host: RegisteredHost,
+  wanted: RequestFields,
+  at: number,
+): Step | undefined {
   const { phase } = host;
   if (holdsSlot(phase)) return undefined;
   const request: Request = {
@@ -113,7 +117,10 @@ export function withdrawRequest({ loop, ...host }: RegisteredHost, at: number): 
  * Lifts a host's quarantine, and clears its failure if it is in service. Returns undefined if it
  * has neither.
  */
-export function resumeHost({ loop, repeats, ...host }: RegisteredHost, at: number): Step | undefined {
+export function resumeHost(
+  { loop, repeats, ...host }: RegisteredHost,
+  at: number,
+): Step | undefined {
   if (host.phase.kind === 'failed') return { host: { ...host, phase: idle(at) } };
   return (loop ?? repeats) === undefined ? undefined : { host };
 }

@@ -9,13 +9,13 @@ import {
   type Drain,
   drainPhaseOf,
   failureOf,
-  type SlotPhase,
   holdsSlot,
   type OverdueStep,
   type Phase,
   type RegisteredHost,
   type Request,
   type Slot,
+  type SlotPhase,
   type SlotStep,
   stateOf,
 } from '../records/phases.ts';
@@ -24,7 +24,12 @@ import { policyDefaults } from '../records/settings.ts';
 import { blame, type EventContext, isSlotBlamed } from './blame.ts';
 import { type NewBoot, withCanaryPeriod, withUntested } from './canary-period.ts';
 import { withoutRerunRequest, withSoakState } from './health.ts';
-import { withClockRestarted, withClockResumed, withHealthyTimeReset, withVersion } from './healthy-time.ts';
+import {
+  withClockRestarted,
+  withClockResumed,
+  withHealthyTimeReset,
+  withVersion,
+} from './healthy-time.ts';
 import { repeatsAfter } from './requests.ts';
 import type { Step } from './step.ts';
 
@@ -38,7 +43,10 @@ export function grantSlot(host: RegisteredHost, grant: Slot): Step {
   if (phase.kind !== 'waiting') throw wrongPhase(host, ['waiting']);
   const slot = { ...grant, bootId, version, wasRed: host.health.kind === 'unhealthy' || undefined };
   const next = { kind: 'granted', since: grant.at, request: phase.request, slot } as const;
-  return { host: { ...host, phase: next, health: withoutRerunRequest(host.health) }, kind: 'granted' };
+  return {
+    host: { ...host, phase: next, health: withoutRerunRequest(host.health) },
+    kind: 'granted',
+  };
 }
 
 export interface ReturnedSlot {
@@ -176,7 +184,10 @@ export function markInstalling(host: RegisteredHost, grant: string, at: number):
  * Removes packages that the host doesn't have from the slot's installed list, so that they don't
  * count as tested.
  */
-export function withoutInstalled(host: RegisteredHost, packages: readonly string[]): RegisteredHost {
+export function withoutInstalled(
+  host: RegisteredHost,
+  packages: readonly string[],
+): RegisteredHost {
   const phase = requireAnySlot(host);
   const installed = phase.slot.installed?.filter((one) => !packages.includes(one));
   return { ...host, phase: { ...phase, slot: { ...phase.slot, installed } } };
@@ -223,7 +234,13 @@ export function markRebooting(host: RegisteredHost, grant: string, at: number): 
 /** Begins the checks after a reboot, or after an installation without one. */
 export function markVerifying(host: RegisteredHost, boot: NewBoot): Step {
   const { grant, at, bootId, version } = boot;
-  const was = requireSlot(host, grant, ['granted', ...drainPhases, 'installing', 'rebooting', 'overdue']);
+  const was = requireSlot(host, grant, [
+    'granted',
+    ...drainPhases,
+    'installing',
+    'rebooting',
+    'overdue',
+  ]);
   const hasInstalled = was.slot.installed !== undefined;
   const isSameBoot = bootId === was.slot.bootId;
   if (isSameBoot && !hasInstalled)
@@ -233,7 +250,10 @@ export function markVerifying(host: RegisteredHost, boot: NewBoot): Step {
   const booted = withVersion({ ...(hasInstalled ? host : withAttempt(host)), bootId }, version, at);
   const back = withCanaryPeriod(booted, was, boot);
   if (phase.kind !== 'overdue') {
-    return { host: { ...back, phase: nextPhase(phase, { kind: 'verifying' }, at) }, kind: 'verifying' };
+    return {
+      host: { ...back, phase: nextPhase(phase, { kind: 'verifying' }, at) },
+      kind: 'verifying',
+    };
   }
   // An overdue host stays overdue until its checks pass.
   const late = { ...phase, step: 'verifying' } as const;
@@ -302,7 +322,10 @@ export function markFailed(host: RegisteredHost, what: SlotFailure): Step {
 }
 
 /** Marks a host whose kernel has failed its trial. Must be written before the host goes down. */
-export function markFallingBack(host: RegisteredHost, what: Omit<SlotFailure, 'isInService'>): Step {
+export function markFallingBack(
+  host: RegisteredHost,
+  what: Omit<SlotFailure, 'isInService'>,
+): Step {
   const step = markFailed(host, { ...what, isInService: false });
   const was = requireSlot(step.host, what.grant);
   const failure = { at: what.at, reason: what.reason, version: step.failure?.version };
@@ -354,7 +377,14 @@ export function releaseSlot(
   // Otherwise, removing the host would also blame the update that it was testing before this slot.
   const trying = failure !== undefined || isSlotBlamed(host) ? undefined : host.trying;
   const idle = withSoakState({ ...host, phase, isDrained, trying }, { kind: 'unproven' });
-  return { host: idle, kind: 'released', reason, failure, releases: was.slot, endsManualReboot: true };
+  return {
+    host: idle,
+    kind: 'released',
+    reason,
+    failure,
+    releases: was.slot,
+    endsManualReboot: true,
+  };
 }
 
 /** Returns the next phase with the same slot and request. */

@@ -21,7 +21,7 @@ const patchedMsMax = 6 * 60 * minuteMs;
 
 /**
  * Updates five web servers and three databases while their services, machines and detectors fail, often during the drain
- * of a neighbour. Then all faults end, and all hosts must get the last update.
+ * of a neighbor. Then all faults end, and all hosts must get the last update.
  */
 export async function badDays(
   seed: number,

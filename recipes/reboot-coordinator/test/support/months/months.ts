@@ -4,7 +4,7 @@ import { clientOf, present, type Version } from '../../../../../test/support/ver
 import { brief, openFleet, type TestFleet } from '../fleet.ts';
 import { slowly } from '../operator-events.ts';
 import type { Chance, StormEvents } from '../storm-scene.ts';
-import { canaryForMs, Checker } from './checker.ts';
+import { Checker, canaryForMs } from './checker.ts';
 import { dayMs, defects, hourMs, Server } from './server.ts';
 
 const sizes = { early: 2, web: 3, db: 3 };
@@ -168,7 +168,9 @@ class Months {
   #isInCanaryPeriod(server: Server): boolean {
     const { running } = server.machine;
     const isCanary = [...this.#checker.canaries.values()].includes(server.group);
-    return isCanary && this.#checker.releases.has(running) && server.healthyMsOn(running) < canaryForMs;
+    return (
+      isCanary && this.#checker.releases.has(running) && server.healthyMsOn(running) < canaryForMs
+    );
   }
 
   async #rollBack(): Promise<void> {

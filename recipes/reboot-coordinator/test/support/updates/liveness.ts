@@ -287,7 +287,13 @@ class Routine {
   /** The new host comes from an old image. */
   #add(name: string): void {
     const { checker } = this;
-    const server = new Server(checker.fleet, `${name}-${++this.#hosts}`, name, checker, this.#setUp);
+    const server = new Server(
+      checker.fleet,
+      `${name}-${++this.#hosts}`,
+      name,
+      checker,
+      this.#setUp,
+    );
     for (const [what, version] of this.#repository) server.offer(what, version);
     checker.servers.push(server);
   }

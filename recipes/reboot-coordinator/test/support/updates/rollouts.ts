@@ -2,8 +2,8 @@ import type { Operator } from '@lockstep/reboot-coordinator';
 import { clientOf, present, type Version } from '../../../../../test/support/versions.ts';
 import { openFleet } from '../fleet.ts';
 import type { Chance } from '../storm-scene.ts';
-import { group, joined, policy } from './first-steps.ts';
 import { Checker } from './checker.ts';
+import { group, joined, policy } from './first-steps.ts';
 import {
   type Defect,
   kernelDefects,
@@ -262,7 +262,13 @@ class Rollouts {
 
   #add(): void {
     const { checker } = this;
-    const server = new Server(checker.fleet, `${group}-${++this.#hosts}`, group, checker, this.#setUp);
+    const server = new Server(
+      checker.fleet,
+      `${group}-${++this.#hosts}`,
+      group,
+      checker,
+      this.#setUp,
+    );
     for (const [name, version] of this.#repository) server.offer(name, version);
     checker.servers.push(server);
   }

@@ -36,7 +36,8 @@ export class Site implements Witness {
   }
 
   release(name: string, version: string, defect?: Defect): void {
-    if (defect !== undefined) this.defects.set(name === 'linux' ? version : `${name}=${version}`, defect);
+    if (defect !== undefined)
+      this.defects.set(name === 'linux' ? version : `${name}=${version}`, defect);
     for (const server of this.servers) server.offer(name, version);
   }
 

@@ -57,7 +57,10 @@ class Story {
 
   async #newKernel(): Promise<void> {
     const { site } = this;
-    const [version, defect] = [`v${++this.#version}`, this.#chance.pick([undefined, ...kernelDefects])];
+    const [version, defect] = [
+      `v${++this.#version}`,
+      this.#chance.pick([undefined, ...kernelDefects]),
+    ];
     this.#reach(`a kernel that ${defect ?? 'works'}`);
     site.release('linux', version, defect);
     await this.#rollOut();
@@ -78,7 +81,10 @@ class Story {
 
   async #newPackage(): Promise<void> {
     const { site } = this;
-    const [version, defect] = [`${++this.#version}`, this.#chance.pick([undefined, ...packageDefects])];
+    const [version, defect] = [
+      `${++this.#version}`,
+      this.#chance.pick([undefined, ...packageDefects]),
+    ];
     this.#reach(`a package that ${defect ?? 'works'}`);
     site.release('nginx', version, defect);
     await this.#rollOut();

@@ -157,7 +157,7 @@ function unknownMethod(path: string, methods: ReadonlyMap<string, Method>): Grpc
 const pingGapMs = 5_000;
 /** Early pings that are tolerated, as in grpc-go; the next one closes the connection. */
 const strikesMax = 2;
-/** Size of a PING acknowledgement. If more was written between two pings, the client has received other data. */
+/** Size of a PING acknowledgment. If more was written between two pings, the client has received other data. */
 const pingAnswerBytes = 17;
 
 /**

@@ -46,7 +46,10 @@ export type Streaming<Input, Output> = (
   request: Input,
   call: Call,
 ) => AsyncIterable<Output | EncodedResponse>;
-export type Duplex<Input, Output> = (call: Call, answers: ResponseSink<Output>) => RequestHandler<Input>;
+export type Duplex<Input, Output> = (
+  call: Call,
+  answers: ResponseSink<Output>,
+) => RequestHandler<Input>;
 
 interface MethodInfo {
   readonly service: string;

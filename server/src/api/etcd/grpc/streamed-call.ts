@@ -4,7 +4,7 @@ import { GrowableBuffer } from '../../../io/growable-buffer.ts';
 import { decodeRequest, encodeAnswer } from './codec.ts';
 import { joinFrames, sizeOf } from './encoded-response.ts';
 import { GrpcCall, okTrailers, responseHead } from './grpc-call.ts';
-import type { ResponseSink, Method, RequestHandler } from './method.ts';
+import type { Method, RequestHandler, ResponseSink } from './method.ts';
 
 /** Unread response bytes above which a call pauses. */
 const heldBytesMax = 64 * 1024;

@@ -6,7 +6,7 @@ import { largeBytes, type UnreadBytes } from '../../unread-bytes.ts';
 import type { CallCounts, CallTally } from '../grpc/call-counts.ts';
 import { timeoutMsOf } from '../grpc/deadline.ts';
 import { EncodedResponse, sizeOf } from '../grpc/encoded-response.ts';
-import type { ResponseSink, Call, Method, RequestHandler } from '../grpc/method.ts';
+import type { Call, Method, RequestHandler, ResponseSink } from '../grpc/method.ts';
 import { decodeJson, encodeJson, jsonOfBytes } from './json-codec.ts';
 
 export interface CallSink {

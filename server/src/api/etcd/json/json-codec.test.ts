@@ -22,7 +22,7 @@ import {
 import { arrayOf } from '../../../etcd/messages/scalars.ts';
 import { frameOf } from '../grpc/encoded-response.ts';
 import { headerOf } from '../messages/header.ts';
-import { encodeLeasesInChunks, encodeLeaseKeysInChunks } from '../messages/long-lists.ts';
+import { encodeLeaseKeysInChunks, encodeLeasesInChunks } from '../messages/long-lists.ts';
 import { encodeRange } from '../messages/replies.ts';
 import { decodeJson, encodeJson, jsonOfBytes } from './json-codec.ts';
 

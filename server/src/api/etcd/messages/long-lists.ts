@@ -31,7 +31,10 @@ interface LongList<Item> {
 }
 
 /** Encodes the response of a large range. */
-export function encodeRangeInChunks({ kvs, more, count }: RangeReply, header: Header): IncrementalEncoder {
+export function encodeRangeInChunks(
+  { kvs, more, count }: RangeReply,
+  header: Header,
+): IncrementalEncoder {
   return incremental(header, {
     items: kvs,
     size: ({ key, value }) => key.length + value.length,

@@ -28,7 +28,11 @@ export function encodeRange(reply: RangeReply, header: Header): EncodedResponse 
   let size = 0;
   for (const { key, value } of reply.kvs) size += key.length + value.length;
   const write = (): Buffer => encode(header, (writer) => writeReply(writer, 'range', reply));
-  return new EncodedResponse(write, size, size >= largeBytes ? encodeRangeInChunks(reply, header) : undefined);
+  return new EncodedResponse(
+    write,
+    size,
+    size >= largeBytes ? encodeRangeInChunks(reply, header) : undefined,
+  );
 }
 
 /** Encodes a part of a streamed range. Only the last part has a header, as in etcd. */

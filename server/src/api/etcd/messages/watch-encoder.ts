@@ -69,7 +69,11 @@ let last:
  * Returns the response that sends a batch to a watch. Caches the last response: most connections have a single watch
  * with the same id, so consecutive responses are usually equal.
  */
-export function batchResponse(batch: WatchBatch, watchId: number, header: () => Buffer): EncodedResponse {
+export function batchResponse(
+  batch: WatchBatch,
+  watchId: number,
+  header: () => Buffer,
+): EncodedResponse {
   if (last?.batch !== batch || last.watchId !== watchId) {
     const parts = [header(), answerFields({ watchId }), eventsOf(batch)];
     last = { batch, watchId, answer: new EncodedResponse(() => Buffer.concat(parts)) };

@@ -9,13 +9,13 @@ import type { Service } from '../../../service/service.ts';
 import { type Handlers, type Method, methodsOf } from '../grpc/method.ts';
 import { authHandlers } from './auth.ts';
 import { clusterHandlers, type MemberUrls } from './cluster.ts';
+import { deriveHandlers } from './derived-handlers.ts';
 import { electionHandlers } from './election.ts';
 import { healthHandlers } from './health.ts';
 import { kvHandlers } from './kv.ts';
 import { leaseHandlers } from './lease.ts';
 import { lockHandlers } from './lock.ts';
 import { maintenanceHandlers } from './maintenance.ts';
-import { deriveHandlers } from './derived-handlers.ts';
 import { reflectionHandlers } from './reflection.ts';
 import { watchHandlers } from './watch.ts';
 

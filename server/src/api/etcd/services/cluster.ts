@@ -20,7 +20,10 @@ export interface MemberUrls {
 }
 
 /** etcd's Cluster service. Every added member starts as a learner; in etcd, only with `isLearner`. */
-export function clusterHandlers(service: Service, urls: MemberUrls): CustomHandlers<typeof Cluster> {
+export function clusterHandlers(
+  service: Service,
+  urls: MemberUrls,
+): CustomHandlers<typeof Cluster> {
   const memberOf = memberConverter(urls);
   const changed = ({ members, stamp }: Stamped<MemberChanged>) => ({
     header: headerOf(service.header(stamp)),

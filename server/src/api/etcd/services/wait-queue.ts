@@ -9,8 +9,8 @@ import {
 import type { Place } from '../../../core/queue-position.ts';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import type { Caller } from '../../../service/caller.ts';
-import type { Service } from '../../../service/service.ts';
 import { WaitingEntries, type WakeCallback } from '../../../service/lock-turns.ts';
+import type { Service } from '../../../service/service.ts';
 import type {
   Compare,
   KeyRange,

@@ -16,7 +16,7 @@ import type { Watches } from '../../../service/watches.ts';
 import type { KeyRange, WatchBatch, WatchEnd, WatchSink } from '../../../store.ts';
 import { RevisionParts } from '../../revision-parts.ts';
 import { messageBytesMax } from '../grpc/codec.ts';
-import type { ResponseSink, Call, Handlers } from '../grpc/method.ts';
+import type { Call, Handlers, ResponseSink } from '../grpc/method.ts';
 import { headerField } from '../messages/header.ts';
 import { rangeOf } from '../messages/requests.ts';
 import {

@@ -32,7 +32,7 @@ import { electionPath, readLeader } from './election-route.ts';
 import { HealthEndpoints } from './health-endpoints.ts';
 import { HttpCall } from './http-call.ts';
 import { KeyRoutes, keyPath } from './key-routes.ts';
-import { splitTarget, type RequestTarget } from './url.ts';
+import { type RequestTarget, splitTarget } from './url.ts';
 import { parseWatchQuery, selectorsOf } from './watch-query.ts';
 import { WatchStreamResponse } from './watch-stream.ts';
 
@@ -142,7 +142,11 @@ export class HttpApi {
   }
 
   /** Protocol [W-50]: `POST /v1/<method>` with the params as its body. */
-  async #call(request: IncomingMessage, response: ServerResponse, target: RequestTarget): Promise<void> {
+  async #call(
+    request: IncomingMessage,
+    response: ServerResponse,
+    target: RequestTarget,
+  ): Promise<void> {
     const method = parseMethod(target.path.slice('/v1/'.length));
     if (!isUnaryMethodName(method)) {
       throw new TableError(
@@ -164,7 +168,11 @@ export class HttpApi {
     else sendText(response, 200, 'application/json', `${await long}\n`);
   }
 
-  async #watch(request: IncomingMessage, response: ServerResponse, target: RequestTarget): Promise<void> {
+  async #watch(
+    request: IncomingMessage,
+    response: ServerResponse,
+    target: RequestTarget,
+  ): Promise<void> {
     requireGet(request, response);
     const query = parseWatchQuery(target.query);
     const { params, ticket } = query;
@@ -205,7 +213,11 @@ export class HttpApi {
     await sendSnapshot(this.#service, response, options);
   }
 
-  async #page(request: IncomingMessage, response: ServerResponse, target: RequestTarget): Promise<void> {
+  async #page(
+    request: IncomingMessage,
+    response: ServerResponse,
+    target: RequestTarget,
+  ): Promise<void> {
     if (this.#health.has(target.path)) {
       requireGet(request, response);
       const { status, contentType, body } = await this.#health.answer(target);

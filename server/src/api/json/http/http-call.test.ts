@@ -6,7 +6,7 @@ import { anyone } from '../../../service/caller.ts';
 import { UnreadBytes } from '../../unread-bytes.ts';
 import { HttpCall } from './http-call.ts';
 
-test("when the response budget is exhausted, large reads are refused, but completed writes are answered", async () => {
+test('when the response budget is exhausted, large reads are refused, but completed writes are answered', async () => {
   const unread = new UnreadBytes(100_000);
   const response = Object.assign(new EventEmitter(), { destroyed: false });
   const call = new HttpCall(anyone, response as unknown as ServerResponse, unread);

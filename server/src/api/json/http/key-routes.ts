@@ -21,7 +21,7 @@ import type { JsonApi } from '../json-api.ts';
 import type { CallContext } from '../methods/method.ts';
 import { sendFixed, sendJson, sendText } from './answers.ts';
 import { readBody } from './body.ts';
-import { LongPolls, extractLongPoll } from './long-polls.ts';
+import { extractLongPoll, LongPolls } from './long-polls.ts';
 import { decodePercent, queryNames, queryParams, type RequestTarget } from './url.ts';
 import { selectorsOf } from './watch-query.ts';
 

@@ -142,7 +142,7 @@ export class WatchStreamResponse {
    */
   async #startOver(reason: ResetReason): Promise<void> {
     // Authorize all ranges first: once values are sent, it is too late for an error response.
-    if (!this.#response.headersSent) await this.#watches.authorise(this.#params, this.#caller);
+    if (!this.#response.headersSent) await this.#watches.authorize(this.#params, this.#caller);
     while (!this.#isOver) {
       try {
         const revision = await this.#sendValues(reason);

@@ -1,7 +1,7 @@
 import { limits, TableError, wireFromBytes } from '@lockstep/client/protocol';
 import type { Service } from '../../../service/service.ts';
-import { buildWhenWritable } from '../result-builder.ts';
 import { answerBytes, requestAfter, requestRange, wireEvent, wirePair } from '../keys.ts';
+import { buildWhenWritable } from '../result-builder.ts';
 import type { MethodGroup } from './method.ts';
 
 /** Each chunk of changes walks all keys in the range, so these chunks are larger than a scan's. */

@@ -1,7 +1,6 @@
 import { limits, type ScanResult } from '@lockstep/client/protocol';
 import type { Service } from '../../../service/service.ts';
 import type { ScanReply, Stamped } from '../../../store.ts';
-import { type ResultBuilder, resultBuilder, buildWhenWritable } from '../result-builder.ts';
 import { answerBytes, pairOverheadBytes, requestAfter, requestRange, wirePairs } from '../keys.ts';
 import {
   checkedOnce,
@@ -10,6 +9,7 @@ import {
   rangeRequest,
   readOptions,
 } from '../requests.ts';
+import { buildWhenWritable, type ResultBuilder, resultBuilder } from '../result-builder.ts';
 import { countQueue } from './count-queue.ts';
 import { historyMethods } from './history.ts';
 import type { MethodGroup } from './method.ts';
@@ -37,7 +37,9 @@ export function kvMethods(service: Service): MethodGroup<'kv.'> {
     'kv.put': (params, store, context) => {
       const request = putRequest(params);
       const put = store.run('kv.put', request, { once: checkedOnce(params.once) });
-      return request.prevKv ? buildWhenWritable(put, context, putAnswer) : put.then(putAnswer.result);
+      return request.prevKv
+        ? buildWhenWritable(put, context, putAnswer)
+        : put.then(putAnswer.result);
     },
     'kv.range': (params, store, context) => {
       const range = store.run('kv.range', rangeRequest(params), readOptions(params));

@@ -1,7 +1,7 @@
 import type { ByteString, ParamsOf, ResultOf, UnaryMethodName } from '@lockstep/client/protocol';
 import type { PlainMethod } from '../../../plain-methods.ts';
 import type { Caller } from '../../../service/caller.ts';
-import type { ResponseBudget, CallerStore } from '../../../service/service.ts';
+import type { CallerStore, ResponseBudget } from '../../../service/service.ts';
 import type { ConnectionTurns } from '../lock-turns.ts';
 
 /** `reserveAnswer` is called before a response is built, so that a waiting response takes little memory. */

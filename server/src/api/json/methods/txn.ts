@@ -1,8 +1,8 @@
 import type { TxnParams } from '@lockstep/client/protocol';
 import type { Service } from '../../../service/service.ts';
 import { isReadOnly } from '../../../store.ts';
-import { resultBuilder, buildWhenWritable } from '../result-builder.ts';
 import { checkedOnce } from '../requests.ts';
+import { buildWhenWritable, resultBuilder } from '../result-builder.ts';
 import { txnRequest } from '../txn-request.ts';
 import type { Method } from './method.ts';
 

@@ -102,7 +102,7 @@ test('[W-9] messages of any length arrive unchanged, and long messages are sent 
   assert.deepEqual([outbox.unsentBytes, budget.bytes], [0, 0]);
 });
 
-test("[W-8] the outbox is full at its limit and writable again at half the limit", async () => {
+test('[W-8] the outbox is full at its limit and writable again at half the limit', async () => {
   const { sink, rooms, outbox } = bench(1000);
   outbox.send('x'.repeat(400));
   await turnEnd();

@@ -23,9 +23,9 @@ import {
 import { afterLogin, anyone, type Caller } from '../../../service/caller.ts';
 import { unavailableError } from '../../../unhealthy.ts';
 import type { JsonApi } from '../json-api.ts';
+import { ConnectionTurns } from '../lock-turns.ts';
 import { longResultJson } from '../long-lists.ts';
 import type { CallContext } from '../methods/method.ts';
-import { ConnectionTurns } from '../lock-turns.ts';
 import type { ConnectionWatches } from '../watches.ts';
 
 export interface ProtocolOutlet {
