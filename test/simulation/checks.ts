@@ -256,7 +256,7 @@ export class Checks {
       host: 'the reference',
     });
     for (const { member, name } of hosts) {
-      if (member?.applying.isWhole !== true) continue;
+      if (member?.applying.isConsistent !== true) continue;
       const hash = member.machine.hash();
       const known = this.#hashByIndex.get(member.appliedIndex);
       if (known === undefined) this.#hashByIndex.set(member.appliedIndex, { hash, host: name });

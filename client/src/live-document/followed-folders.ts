@@ -5,7 +5,7 @@ import { type CacheOwner, type LiveCache, type StartedCache, startCache } from '
 import type { CallOptions } from '../calls/call.ts';
 import type { Client } from '../core/client.ts';
 import { foldersAbove, isReserved, shapeName } from '../documents/document.ts';
-import { hiddenTypesRemedy } from '../documents/layers.ts';
+import { cureOfDoubt } from '../documents/layers.ts';
 import { recordFilter } from '../documents/recipe-keys.ts';
 import { outerShape, type Shape, shapeOf } from '../documents/shape.ts';
 import { DeniedError, invalid, LockstepError } from '../errors/errors.ts';
@@ -100,7 +100,7 @@ class FolderWatch implements FollowedFolders {
       return;
     }
     for (const key of this.#shapes) if (!this.#hidden.includes(key)) this.formerShapes.delete(key);
-    if (this.#folders.every(({ prefix }) => hiddenTypesRemedy(prefix, this.#hidden) === undefined))
+    if (this.#folders.every(({ prefix }) => cureOfDoubt(prefix, this.#hidden) === undefined))
       return;
     this.#cancelRecheck ??= this.#client.clock.after(recheckMs, async () => {
       this.#cancelRecheck = undefined;

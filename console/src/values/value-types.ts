@@ -1,10 +1,10 @@
 import type { Client, KeyValue } from '@lockstep/client';
 import {
+  cureOfDoubt,
   deniedAmong,
   describedBy,
   foldersAbove,
   follow,
-  hiddenTypesRemedy,
   isAlwaysText,
   type Kind,
   kindsIn,
@@ -51,8 +51,7 @@ export class ValueTypes {
     const folder = folders.at(-1) ?? '';
     if (!folders.every((one) => this.#shapes.has(one))) return this.#want(folders);
     const kind = this.#kindsIn(folder, folders).get(key.slice(folder.length));
-    if (kind === undefined && hiddenTypesRemedy(folder, this.#hidden) !== undefined)
-      return undefined;
+    if (kind === undefined && cureOfDoubt(folder, this.#hidden) !== undefined) return undefined;
     return typeOf(valueIn(text, kind));
   }
 

@@ -22,7 +22,7 @@ export const leaseBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${core}/lease/lease-table.ts`,
-        find: 'return this.#marked(mark) === undefined ? undefined : this.revoke(mark.id);',
+        find: 'return this.#findByMark(mark) === undefined ? undefined : this.revoke(mark.id);',
         replace: 'return this.revoke(mark.id);',
       },
     ],

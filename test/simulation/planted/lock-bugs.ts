@@ -22,8 +22,8 @@ export const lockBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${locks}/deadlock.ts`,
-        find: 'awaiting.some((run) => run.isUnder(claim))',
-        replace: 'runsOfCaller().some((run) => run.isUnder(claim))',
+        find: 'awaiting.some((run) => run.isUnder(spec))',
+        replace: 'runsOfCaller().some((run) => run.isUnder(spec))',
       },
     ],
     effect: 'Work that a holder does not await gets a ReentryError.',

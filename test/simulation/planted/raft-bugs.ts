@@ -25,7 +25,7 @@ export const raftBugs: readonly PlantedBug[] = [
       {
         file: 'client/protocol/epochs.ts',
         find: 'if (next === undefined) return true;',
-        replace: 'if (told) return true;',
+        replace: 'if (reported) return true;',
       },
     ],
     effect: 'A client goes on with a store that was set back and has passed its lost revisions.',
@@ -152,7 +152,7 @@ export const raftBugs: readonly PlantedBug[] = [
       },
       {
         file: `${raft}/follower.ts`,
-        find: 'if (first.index <= log.committed) return this.#contradicted(from, first.index);',
+        find: 'if (first.index <= log.committed) return this.#reportConflict(from, first.index);',
         replace: 'if (first.index <= log.committed) return;',
       },
     ],

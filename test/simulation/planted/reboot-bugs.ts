@@ -99,7 +99,7 @@ export const rebootBugs: readonly PlantedBug[] = [
     name: 'failed-package-unblocked',
     edits: [
       {
-        file: `${policy}/releases.ts`,
+        file: `${policy}/unblock-packages.ts`,
         find: '.filter((one) => retesting.packages.includes(one))',
         replace: '',
       },

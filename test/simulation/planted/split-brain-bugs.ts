@@ -6,7 +6,7 @@ export const splitBrainBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'server/src/start/split-brain-guard.ts',
-        find: 'rival === undefined',
+        find: 'conflict === undefined',
         replace: 'true',
       },
     ],
@@ -19,7 +19,7 @@ export const splitBrainBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'server/src/start/split-brain-guard.ts',
-        find: 'rivals.length === 0',
+        find: 'conflicts.length === 0',
         replace: 'true',
       },
     ],

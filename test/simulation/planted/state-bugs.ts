@@ -72,9 +72,9 @@ export const stateBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${mvcc}/txn.ts`,
-        find: 'return decide(compare.operator, kv.modRevision, compare.operand);',
+        find: 'return applyOperator(compare.operator, kv.modRevision, compare.operand);',
         replace:
-          'return decide(compare.operator, Math.min(kv.modRevision, compare.operand as number), compare.operand);',
+          'return applyOperator(compare.operator, Math.min(kv.modRevision, compare.operand as number), compare.operand);',
       },
     ],
     effect: 'A condition on the revision of a key holds although the key was rewritten.',
@@ -133,9 +133,9 @@ export const stateBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${core}/machine.ts`,
-        find: 'if (mayRead(this.auth.state, envelope, known.reply)) return { ...known, events: nothing };',
+        find: 'if (mayRead(this.auth.state, envelope, known.reply)) return { ...known, events: noEvents };',
         replace:
-          'if (mayRead(this.auth.state, envelope, known.reply)) return { reply: known.reply, events: nothing };',
+          'if (mayRead(this.auth.state, envelope, known.reply)) return { reply: known.reply, events: noEvents };',
       },
     ],
     effect: 'A repeated mutation is answered with the current revision instead of its own.',

@@ -74,9 +74,9 @@ export const storageBugs: readonly PlantedBug[] = [
       },
       {
         file: `${storage}/wal/recovery.ts`,
-        find: 'throw this.#lost(clean ? { sequence: end.sequence + 1, offset: 0 } : end, highest);',
+        find: 'throw this.#lostDataError(clean ? { sequence: end.sequence + 1, offset: 0 } : end, highest);',
         replace:
-          'throw this.#lost(clean ? { sequence: end.sequence + 1, offset: 0 } : end, highest ?? end);',
+          'throw this.#lostDataError(clean ? { sequence: end.sequence + 1, offset: 0 } : end, highest ?? end);',
       },
     ],
     effect: 'A member does not restart after a crash during a write.',

@@ -1,12 +1,12 @@
 import { type Client, DeniedError } from '@lockstep/client';
 import {
+  cureOfDoubt,
   type DocumentValue,
   describedBy,
   describedFolder,
   documentOf,
   emptyShape,
   foldersAbove,
-  hiddenTypesRemedy,
   isAlwaysText,
   outerShape,
   recordFilter,
@@ -136,7 +136,7 @@ export async function settingsAmong(
 
 /** @throws Error if the type of an entry depends on a key that the user may not read. */
 export function requireKnownTypes({ prefix, hidden }: Folder, entries: Iterable<Entry>): void {
-  const remedy = hiddenTypesRemedy(prefix, hidden);
+  const remedy = cureOfDoubt(prefix, hidden);
   for (const { name, kind, text } of remedy === undefined ? [] : entries) {
     if (kind !== unknownKind || isAlwaysText(text)) continue;
     throw new Error(

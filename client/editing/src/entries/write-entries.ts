@@ -5,13 +5,13 @@
 
 import type { Client } from '@lockstep/client';
 import {
+  cureOfDoubt,
   deniedAmong,
   describedBy,
   describedFolder,
   emptyShape,
   foldersAbove,
   grantCommand,
-  hiddenTypesRemedy,
   isAlwaysText,
   isSame,
   jsonKind,
@@ -161,12 +161,12 @@ async function shapesFor(client: Client, now: Folder, wanted: DesiredContent): P
     if (haveClash(leavesOf(shape.names), typed)) await refuseUnwritable(client, now, folder);
   }
   // A revert must not guess a type that a hidden shape may have.
-  const isOriginHidden = origin && hiddenTypesRemedy(origin.prefix, origin.hidden) !== undefined;
+  const isOriginHidden = origin && cureOfDoubt(origin.prefix, origin.hidden) !== undefined;
   const needsPin = ({ text, kind }: Entry): boolean =>
     !isAlwaysText(text) && !(isOriginHidden && kind === unknownKind);
   // The folder's own shape must override any shapes that the user cannot update.
   const pinned = new Set([
-    ...(hiddenTypesRemedy(prefix, hidden) ? changed.filter(needsPin) : []),
+    ...(cureOfDoubt(prefix, hidden) ? changed.filter(needsPin) : []),
     ...[...unwritable].flatMap(([folder, shape]) =>
       mistypedLeaves(shape, prefix.slice(folder.length), wanted.entries.values()),
     ),

@@ -31,7 +31,11 @@ export const fleetRows = {
 
 export const groupRows = {
   ...group,
-  balancers: { ...group.balancers, remove: 'read no statistics page' },
+  balancers: {
+    ...group.balancers,
+    help: "URL of HAProxy's statistics page, at which the agents read whether their hosts serve",
+    remove: 'read no statistics page',
+  },
   blackouts: {
     ...group.blackouts,
     help: 'time in which no reboot may begin, not even in a window',

@@ -37,8 +37,8 @@ export {
   /** @deprecated Not meant for applications. */ parseCondition,
 } from './host/conditions.ts';
 export {
-  /** @deprecated Not meant for applications. */ findRivals,
-  /** @deprecated Not meant for applications. */ type RivalContext,
+  /** @deprecated Not meant for applications. */ findConflictingUpdaters as findRivals,
+  /** @deprecated Not meant for applications. */ type UpdaterContext as RivalContext,
 } from './host/conflicting-updaters.ts';
 export {
   /** @deprecated Not meant for applications. */ applicationMachineId,

@@ -7,7 +7,7 @@ import type { HostStatus } from '../../policy/status.ts';
 import type { HostFacts } from '../../policy/steps/registration.ts';
 import { servedAddress } from '../balancer/served-address.ts';
 import { disabledService } from '../host/agent-unit.ts';
-import { findRivals } from '../host/conflicting-updaters.ts';
+import { findConflictingUpdaters } from '../host/conflicting-updaters.ts';
 import {
   agentCheckOf,
   LinuxHost,
@@ -106,7 +106,7 @@ export async function* previewAgent(
       why ? `not possible because ${why}` : 'a new kernel would get a trial boot',
     );
   }
-  const conflicts = await findRivals({ ...context, installs: install !== undefined });
+  const conflicts = await findConflictingUpdaters({ ...context, installs: install !== undefined });
   yield finding('rivals', conflicts, ...(conflicts.length === 0 ? ['none found'] : conflicts));
   const operator = new Operator(client, { by: 'agent' });
   const red = yield* policyFindings(operator, host, options);

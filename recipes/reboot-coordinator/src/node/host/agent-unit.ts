@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import type { RivalContext } from './conflicting-updaters.ts';
+import type { UpdaterContext } from './conflicting-updaters.ts';
 import { runProgram } from './shell-command.ts';
 import { readSmallFile } from './small-file.ts';
 
@@ -17,7 +17,7 @@ const notEnabledStates = ['disabled', 'enabled-runtime', 'linked', 'linked-runti
  * installed.
  */
 export async function disabledService(
-  context: RivalContext,
+  context: UpdaterContext,
   pid: number | undefined,
 ): Promise<string | undefined> {
   const unit = pid === undefined ? packagedUnit : await serviceOf(pid, context);
@@ -41,7 +41,7 @@ export async function disabledService(
 }
 
 /** Returns the system service to which the process belongs. */
-async function serviceOf(pid: number, { root }: RivalContext): Promise<string | undefined> {
+async function serviceOf(pid: number, { root }: UpdaterContext): Promise<string | undefined> {
   const text = await readSmallFile(join(root, `proc/${pid}/cgroup`)).catch(() => undefined);
   const [, path = ''] = /^(?:0:|\d+:name=systemd):(\/.*\.service)$/m.exec(text ?? '') ?? [];
   return path.includes('/user@') ? undefined : path.split('/').at(-1) || undefined;

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { FakeRoot } from '../../../test/support/fake-root.ts';
-import { findRivals, idleTimerText } from './conflicting-updaters.ts';
+import { findConflictingUpdaters, idleTimerText } from './conflicting-updaters.ts';
 
 const apt = 'etc/apt/apt.conf.d';
 const signal = new AbortController().signal;
 
 /** By default there is no systemctl, so only files are examined. */
 async function conflictsOf(root: FakeRoot, env = root.bareEnv): Promise<string> {
-  return (await findRivals({ root: root.path, env, signal })).join('\n');
+  return (await findConflictingUpdaters({ root: root.path, env, signal })).join('\n');
 }
 
 function withApt(t: TestContext, text: string): Promise<string> {
@@ -17,11 +17,11 @@ function withApt(t: TestContext, text: string): Promise<string> {
   return conflictsOf(root);
 }
 
-test('findRivals returns nothing when no other program is installed', async (t) => {
+test('findConflictingUpdaters returns nothing when no other program is installed', async (t) => {
   assert.equal(await conflictsOf(new FakeRoot(t)), '');
 });
 
-test('findRivals reports unattended-upgrades when its configuration enables reboots, in any notation', async (t) => {
+test('findConflictingUpdaters reports unattended-upgrades when its configuration enables reboots, in any notation', async (t) => {
   const ons = [
     'Unattended-Upgrade::Automatic-Reboot "true";',
     'Unattended-Upgrade {\n  Origins { "a"; };\n  Automatic-Reboot "true";\n};',
@@ -40,7 +40,7 @@ test('findRivals reports unattended-upgrades when its configuration enables rebo
   for (const text of offs) assert.equal(await withApt(t, text), '', text);
 });
 
-test('findRivals uses the last value of several apt files, and ignores backup copies', async (t) => {
+test('findConflictingUpdaters uses the last value of several apt files, and ignores backup copies', async (t) => {
   const root = new FakeRoot(t);
   const setting = (value: string) => `Unattended-Upgrade::Automatic-Reboot "${value}";`;
   root.write(`${apt}/50unattended-upgrades`, setting('true'));
@@ -53,7 +53,7 @@ test('findRivals uses the last value of several apt files, and ignores backup co
   assert.equal(await conflictsOf(root), '', 'apt reads names with periods that end with .conf');
 });
 
-test('findRivals reports dnf-automatic when its configuration enables reboots', async (t) => {
+test('findConflictingUpdaters reports dnf-automatic when its configuration enables reboots', async (t) => {
   const root = new FakeRoot(t);
   root.write('etc/dnf/automatic.conf', '[commands]\nreboot = never\n');
   assert.equal(await conflictsOf(root), '');
@@ -61,7 +61,7 @@ test('findRivals reports dnf-automatic when its configuration enables reboots', 
   assert.match(await conflictsOf(root), /dnf-automatic.*when-needed.*reboot = never/);
 });
 
-test('findRivals finds enabled units by their links when systemctl is missing', async (t) => {
+test('findConflictingUpdaters finds enabled units by their links when systemctl is missing', async (t) => {
   const root = new FakeRoot(t);
   for (const unit of ['locksmithd', 'rebootmgr', 'zincati']) {
     root.write(`etc/systemd/system/multi-user.target.wants/${unit}.service`);
@@ -69,7 +69,7 @@ test('findRivals finds enabled units by their links when systemctl is missing', 
   assert.match(await conflictsOf(root), /^locksmithd.*\nrebootmgr.*\nzincati.*$/);
 });
 
-test('findRivals calls systemctl with the root to find enabled units', async (t) => {
+test('findConflictingUpdaters calls systemctl with the root to find enabled units', async (t) => {
   const root = new FakeRoot(t);
   root.program(
     'systemctl',
@@ -80,7 +80,7 @@ test('findRivals calls systemctl with the root to find enabled units', async (t)
   assert.ok(root.callsOf('systemctl').includes(`--root=${root.path} is-enabled zincati.service`));
 });
 
-test('findRivals finds a unit that the OS image enables, although systemctl reports it as static', async (t) => {
+test('findConflictingUpdaters finds a unit that the OS image enables, although systemctl reports it as static', async (t) => {
   const root = new FakeRoot(t);
   root.program('systemctl', 'echo static');
   assert.equal(await conflictsOf(root, root.env), '');
@@ -88,7 +88,7 @@ test('findRivals finds a unit that the OS image enables, although systemctl repo
   assert.match(await conflictsOf(root, root.env), /^locksmithd[^\n]*$/);
 });
 
-test('findRivals ignores an enabled unit when its configuration disables reboots', async (t) => {
+test('findConflictingUpdaters ignores an enabled unit when its configuration disables reboots', async (t) => {
   const root = new FakeRoot(t);
   root.program('systemctl', 'echo enabled');
   root.write('etc/flatcar/update.conf', 'GROUP=stable\nREBOOT_STRATEGY=off\n');
@@ -97,7 +97,7 @@ test('findRivals ignores an enabled unit when its configuration disables reboots
   assert.equal(await conflictsOf(root, root.env), '');
 });
 
-test('findRivals reads the configuration of rebootmgr 3, and of zincati in /run', async (t) => {
+test('findConflictingUpdaters reads the configuration of rebootmgr 3, and of zincati in /run', async (t) => {
   const root = new FakeRoot(t);
   const enabled = 'case "$*" in *locksmithd*) echo masked;; *) echo enabled;; esac';
   root.program('systemctl', enabled);
@@ -108,7 +108,7 @@ test('findRivals reads the configuration of rebootmgr 3, and of zincati in /run'
   assert.match(await conflictsOf(root, root.env), /^rebootmgr/);
 });
 
-test('findRivals reports kured when its pod has log files', async (t) => {
+test('findConflictingUpdaters reports kured when its pod has log files', async (t) => {
   const root = new FakeRoot(t);
   root.write('var/log/pods/kube-system_other-x_1/kured.log');
   assert.equal(await conflictsOf(root), '');
@@ -120,7 +120,7 @@ test('needrestart is reported if it restarts services automatically, as it does 
   const root = new FakeRoot(t);
   const { signal } = new AbortController();
   const isFound = async () =>
-    (await findRivals({ root: root.path, env: root.bareEnv, signal }))
+    (await findConflictingUpdaters({ root: root.path, env: root.bareEnv, signal }))
       .join()
       .startsWith('needrestart');
   const hook = (option: string) =>
@@ -142,9 +142,9 @@ test('an agent that installs updates warns of the timer, and no longer of needre
   root.write('etc/needrestart/needrestart.conf', "$nrconf{restart} = 'a';");
   root.write('etc/systemd/system/timers.target.wants/apt-daily-upgrade.timer');
   const context = { root: root.path, env: root.bareEnv, signal: t.signal };
-  assert.match((await findRivals(context)).join('\n'), /^needrestart [^\n]*$/);
+  assert.match((await findConflictingUpdaters(context)).join('\n'), /^needrestart [^\n]*$/);
   assert.match(
-    (await findRivals({ ...context, installs: true })).join('\n'),
+    (await findConflictingUpdaters({ ...context, installs: true })).join('\n'),
     /^a timer installs [^\n]*$/,
   );
 });
@@ -162,7 +162,7 @@ test('a timer that is still switched off is named', async (t) => {
 test('Update-Days is named for an agent that installs, in each notation', async (t) => {
   const root = new FakeRoot(t);
   const conflicts = () =>
-    findRivals({ root: root.path, env: root.bareEnv, signal, installs: true });
+    findConflictingUpdaters({ root: root.path, env: root.bareEnv, signal, installs: true });
   for (const setting of [
     'Update-Days {"Sat";"Sun"};',
     'Update-Days:: "6";',

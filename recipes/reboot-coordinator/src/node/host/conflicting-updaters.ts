@@ -2,7 +2,7 @@ import { namesIn, textOf } from './host-files.ts';
 import { runProgram } from './shell-command.ts';
 import type { SystemContext } from './systemd.ts';
 
-export interface RivalContext extends SystemContext {
+export interface UpdaterContext extends SystemContext {
   /** Whether the agent installs the updates itself, inside its slot. */
   readonly installs?: boolean | undefined;
 }
@@ -13,7 +13,7 @@ const systemctlMs = 10_000;
  * Returns a warning for each other program that may reboot this host or restart its services,
  * including how to disable it. Only detects common programs. Never rejects.
  */
-export async function findRivals(context: RivalContext): Promise<readonly string[]> {
+export async function findConflictingUpdaters(context: UpdaterContext): Promise<readonly string[]> {
   const found = await Promise.all([
     unattendedUpgrades(context),
     ...(context.installs
@@ -28,14 +28,14 @@ export async function findRivals(context: RivalContext): Promise<readonly string
   return found.flatMap((sentence) => (sentence === undefined ? [] : [sentence]));
 }
 
-async function unattendedUpgrades({ root }: RivalContext): Promise<string | undefined> {
+async function unattendedUpgrades({ root }: UpdaterContext): Promise<string | undefined> {
   const { path, value = '' } = await aptSetting(root, 'Automatic-Reboot');
   return /^(1|yes|true|with|on|enable)$/i.test(value)
     ? `unattended-upgrades reboots this host automatically (/${path}); set Unattended-Upgrade::Automatic-Reboot "false"`
     : undefined;
 }
 
-async function aptTimer(context: RivalContext): Promise<string | undefined> {
+async function aptTimer(context: UpdaterContext): Promise<string | undefined> {
   const { path, value = '0' } = await aptSetting(context.root, 'Unattended-Upgrade');
   if (value === '0' || !(await isEnabled('apt-daily-upgrade.timer', context))) return undefined;
   return `a timer installs updates without a slot (/${path}); run "systemctl disable --now apt-daily-upgrade.timer"`;
@@ -44,7 +44,7 @@ async function aptTimer(context: RivalContext): Promise<string | undefined> {
 export const updateDaysText =
   'unattended-upgrade only checks for updates on certain days; remove Unattended-Upgrade::Update-Days and set a --window on the group instead';
 
-async function updateDays({ root }: RivalContext): Promise<string | undefined> {
+async function updateDays({ root }: UpdaterContext): Promise<string | undefined> {
   const { path } = await aptSetting(root, 'Update-Days(?:::)?\\s*\\{?');
   return path && `${updateDaysText} (/${path})`;
 }
@@ -59,7 +59,7 @@ export async function idleTimerText(context: SystemContext): Promise<string | un
   return 'apt-daily-upgrade.timer is disabled, so this host only gets updates if its agent uses --install; otherwise, run "systemctl enable --now apt-daily-upgrade.timer"';
 }
 
-async function dnfTimer(context: RivalContext): Promise<string | undefined> {
+async function dnfTimer(context: UpdaterContext): Promise<string | undefined> {
   const applies = /^\s*apply_updates\s*=\s*(yes|true|1)/im.test(
     await textOf(context.root, 'etc/dnf/automatic.conf'),
   );
@@ -91,7 +91,7 @@ async function aptSetting(root: string, name: string): Promise<{ path?: string; 
   return found;
 }
 
-async function needrestart({ root }: RivalContext): Promise<string | undefined> {
+async function needrestart({ root }: UpdaterContext): Promise<string | undefined> {
   const texts = [
     await textOf(root, 'etc/needrestart/needrestart.conf'),
     ...(await textsIn(root, 'etc/needrestart/conf.d', '.conf')),
@@ -107,7 +107,7 @@ async function needrestart({ root }: RivalContext): Promise<string | undefined> 
     : undefined;
 }
 
-async function dnfAutomatic(context: RivalContext): Promise<string | undefined> {
+async function dnfAutomatic(context: UpdaterContext): Promise<string | undefined> {
   const path = 'etc/dnf/automatic.conf';
   const text = await textOf(context.root, path);
   const [, value] = /^\s*reboot\s*=\s*(when-\w+)/im.exec(text) ?? [];
@@ -116,7 +116,7 @@ async function dnfAutomatic(context: RivalContext): Promise<string | undefined> 
     : `dnf-automatic reboots this host automatically (/${path}: reboot = ${value}); set reboot = never`;
 }
 
-async function locksmith(context: RivalContext): Promise<string | undefined> {
+async function locksmith(context: UpdaterContext): Promise<string | undefined> {
   const texts = await Promise.all(
     ['etc/flatcar/update.conf', 'etc/coreos/update.conf'].map((path) => textOf(context.root, path)),
   );
@@ -127,7 +127,7 @@ async function locksmith(context: RivalContext): Promise<string | undefined> {
     : undefined;
 }
 
-async function rebootmgr(context: RivalContext): Promise<string | undefined> {
+async function rebootmgr(context: UpdaterContext): Promise<string | undefined> {
   const { root } = context;
   // Versions before 3 read only the first file, later versions only the others. The last value applies.
   const texts = [
@@ -143,7 +143,7 @@ async function rebootmgr(context: RivalContext): Promise<string | undefined> {
     : undefined;
 }
 
-async function zincati(context: RivalContext): Promise<string | undefined> {
+async function zincati(context: UpdaterContext): Promise<string | undefined> {
   const folders = ['etc/zincati/config.d', 'run/zincati/config.d'];
   const texts = await Promise.all(folders.map((path) => textsIn(context.root, path, '.toml')));
   if (texts.flat().some((text) => /^\s*\[updates\][^[]*^\s*enabled\s*=\s*false/m.test(text))) {
@@ -154,7 +154,7 @@ async function zincati(context: RivalContext): Promise<string | undefined> {
 }
 
 /** kured runs in a Kubernetes pod, so only its log files are visible on the host. */
-async function kured({ root }: RivalContext): Promise<string | undefined> {
+async function kured({ root }: UpdaterContext): Promise<string | undefined> {
   const folders = ['var/log/pods', 'var/log/containers'];
   const names = (await Promise.all(folders.map((folder) => namesIn(root, folder)))).flat();
   const isFound = names.some((name) => /(^|_)kured-/.test(name));
@@ -167,7 +167,7 @@ async function kured({ root }: RivalContext): Promise<string | undefined> {
  * Returns whether a unit is enabled. Falls back to its links in `*.wants` if systemctl is missing or reports another
  * state.
  */
-async function isEnabled(unit: string, context: RivalContext): Promise<boolean> {
+async function isEnabled(unit: string, context: UpdaterContext): Promise<boolean> {
   const { root, env, signal } = context;
   const where = root === '/' ? [] : [`--root=${root}`];
   const words = ['systemctl', ...where, 'is-enabled', unit];

@@ -41,7 +41,7 @@ import {
   parseStoredCheck,
   runChecks,
 } from './checks.ts';
-import { findRivals } from './conflicting-updaters.ts';
+import { findConflictingUpdaters } from './conflicting-updaters.ts';
 import { namesText, oneLine } from './format-text.ts';
 import { hasPath } from './host-files.ts';
 import { whyInhibited } from './inhibitors.ts';
@@ -682,7 +682,10 @@ export class LinuxHost implements Host {
 
   /** Returns a warning for each other program that may reboot this host. */
   rivals(signal: AbortSignal = never): Promise<readonly string[]> {
-    return findRivals({ ...this.#system(signal), installs: this.installer !== undefined });
+    return findConflictingUpdaters({
+      ...this.#system(signal),
+      installs: this.installer !== undefined,
+    });
   }
 
   /** Returns a warning if this agent is not set to start after a reboot. */

@@ -40,10 +40,11 @@ interface Plan extends DryRun {
   readonly prompting: readonly string[];
 }
 
+const skippedFile = 'skipped';
+
 /** @param folder stores the extra apt settings, and the packages skipped in the last listing. */
 export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
   const env = { ...given, ...nonInteractiveEnv };
-  const skippedFile = 'skipped';
   const run = (
     line: string,
     signal: AbortSignal,
@@ -77,29 +78,24 @@ export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
   };
 
   /** The blacklist takes only names, so a package goes on it once a dry run has chosen its blocked version. */
-  const list = async (
-    blockedPackages: readonly string[],
-    signal: AbortSignal,
-  ): Promise<PendingUpdates> => {
+  const list = async (blocked: readonly string[], signal: AbortSignal): Promise<PendingUpdates> => {
     const skipped: string[] = [];
     const unrestricted = await dryRun(skipped, signal);
     let plan = unrestricted;
-    const blockedIn = ({ upgrades, additions }: DryRun): string[] =>
-      [...upgrades, ...additions].filter((one) => blockedPackages.includes(one));
-    while (blockedIn(plan).some((one) => !skipped.includes(one))) {
-      skipped.push(...blockedIn(plan).filter((one) => !skipped.includes(one)));
+    while (blockedIn(plan, blocked).some((one) => !skipped.includes(one))) {
+      skipped.push(...blockedIn(plan, blocked).filter((one) => !skipped.includes(one)));
       plan = await dryRun(skipped, signal);
     }
     await save(skippedFile, [...skipped, ...plan.prompting].join('\n'));
     const kept = plan.kept.filter((name) => !skipped.map(packageName).includes(name));
-    const heldBack = heldBackText(kept, skipped, blockedPackages);
+    const heldBack = heldBackText(kept, skipped, blocked);
     // An update that is kept back only because it depends on a blocked one needs no operator.
     const isOnlyBlocked = skipped.length > 0 && unrestricted.kept.length === 0;
     return {
       ...(heldBack !== undefined && { heldBack }),
       ...(isOnlyBlocked && { skipped }),
       // If the host's settings clear the blacklist, the blocked packages stay listed and the host waits.
-      packages: [...new Set([...plan.upgrades, ...blockedIn(plan)])],
+      packages: [...new Set([...plan.upgrades, ...blockedIn(plan, blocked)])],
     };
   };
 
@@ -110,17 +106,14 @@ export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
       return end.code === 0 ? undefined : `apt-get update: ${failureOf(end)}`;
     },
     changedAt: async () => Math.max(...(await Promise.all(inputs.map(changedAt)))),
-    list: (blockedPackages, signal) =>
-      list(blockedPackages, signal).catch((error: Error) => ({
-        packages: [],
-        fault: error.message,
-      })),
-    async installation(packages, blockedPackages) {
+    list: (blocked, signal) =>
+      list(blocked, signal).catch((error: Error) => ({ packages: [], fault: error.message })),
+    async installation(packages, blocked) {
       // A restarted agent cannot repeat the dry run while dpkg is running or has been interrupted.
       const text = await readSmallFile(join(folder, skippedFile), listBytesMax);
       const skipped = [
         ...(text?.match(/\S+/g) ?? []),
-        ...packages.filter((one) => blockedPackages.includes(one)),
+        ...packages.filter((one) => blocked.includes(one)),
       ];
       const more = skipped.length > 0 && {
         APT_CONFIG: await save('apt.conf', settingsFor(skipped, given.APT_CONFIG)),
@@ -142,6 +135,10 @@ export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
       return { isDone: false, hasBegun, why: `unattended-upgrade${what}: ${endText(end)}` };
     },
   };
+}
+
+function blockedIn({ upgrades, additions }: DryRun, blocked: readonly string[]): string[] {
+  return [...upgrades, ...additions].filter((one) => blocked.includes(one));
 }
 
 /** apt reads the `APT_CONFIG` file first, and its own files then append to the lists. */
