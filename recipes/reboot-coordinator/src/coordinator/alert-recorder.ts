@@ -1,7 +1,8 @@
 import { type Client, compare, op } from '@lockstep/client';
 import { type Alert, alertsIn, isAnnounced, longWaitAlerts } from '../policy/alerts.ts';
 import type { Fleet } from '../policy/fleet.ts';
-import { problemText, routineMsMax } from '../policy/host-problems.ts';
+import { problemText } from '../policy/host-problems.ts';
+import { routineMsMax } from '../policy/host-view.ts';
 import { type Incident, incidentsIn } from '../policy/incidents.ts';
 import { diagnoseGroups, fleetProblems, type GroupDiagnosis } from '../policy/problems.ts';
 import type { HistoryEntry } from '../policy/records/records.ts';

@@ -1,7 +1,7 @@
 import type { Fleet } from '../policy/fleet.ts';
 import { PolicyError } from '../policy/policy-error.ts';
 import type { RebootRequest } from '../policy/records/records.ts';
-import { decodeHost, encodeHost } from '../policy/records/stored-host.ts';
+import { encodeHost } from '../policy/records/stored-host.ts';
 import type { Circumstances } from '../policy/rules/circumstances.ts';
 import { type HostStatus, statusOf } from '../policy/status.ts';
 import { recordCheck } from '../policy/steps/health.ts';
@@ -34,7 +34,7 @@ export function previewHost(
   // Sorts a new request to the end of the queue.
   const revision = Number.MAX_SAFE_INTEGER;
   try {
-    const joined = registerHost(host && decodeHost(host.record), facts, what.now);
+    const joined = registerHost(host?.decoded, facts, what.now);
     const seen =
       red === undefined ? joined : recordCheck(joined.host, { cause: 'check', why: red });
     const known = setPatchIssue(seen.host, obstacle, what.now) ?? seen;

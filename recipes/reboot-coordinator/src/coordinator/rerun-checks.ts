@@ -7,7 +7,6 @@
 import { type CallOptions, compare } from '@lockstep/client';
 import type { Fleet } from '../policy/fleet.ts';
 import type { FleetHost } from '../policy/fleet-host.ts';
-import { decodeHost } from '../policy/records/stored-host.ts';
 import { budgetsOf } from '../policy/rules/limit-rules.ts';
 import { newlyUnhealthy } from '../policy/rules/recheck.ts';
 import { requestRerun } from '../policy/steps/health.ts';
@@ -34,10 +33,9 @@ export async function requestReruns(
   const { client, keys } = store;
   const ids = new Set(hosts.flatMap((host) => neighborsOf(fleet, host)));
   const writes = [...ids].flatMap((id) => {
-    const { record, revision = 0, alive } = fleet.hosts.get(id) ?? {};
+    const { decoded: host, revision = 0, alive } = fleet.hosts.get(id) ?? {};
     // Hosts without an agent, and agents of 0.1.0, cannot answer.
-    if (record === undefined || alive?.session === undefined) return [];
-    const host = decodeHost(record);
+    if (host === undefined || alive?.session === undefined) return [];
     const step = withPlace(host.phase, revision, requestRerun(host, alive.session));
     const isUnchanged = compare.modRevision(keys.host(id), '=', revision);
     return [{ isUnchanged, operations: store.operations(step, { by: 'coordinator' }) }];

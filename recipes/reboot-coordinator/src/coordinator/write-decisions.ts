@@ -2,7 +2,6 @@ import { type Compare, compare, op } from '@lockstep/client';
 import type { Fleet } from '../policy/fleet.ts';
 import type { FleetHost } from '../policy/fleet-host.ts';
 import { type RegisteredHost, slotOf, stateOf } from '../policy/records/phases.ts';
-import { decodeHost } from '../policy/records/stored-host.ts';
 import { backendNamesOf } from '../policy/rules/backends.ts';
 import type { Circumstances } from '../policy/rules/circumstances.ts';
 import type { Granting } from '../policy/rules/decision.ts';
@@ -144,7 +143,7 @@ export class DecisionWriter {
             const id = String(guard.grants + index + 1);
             const needsVerdict = record.via === 'agent' || undefined;
             const slot = { id, at, ...times, needsVerdict, backends: backendNamesOf(host) };
-            const step = grantSlot(decodeHost(record), slot);
+            const step = grantSlot(host.decoded, slot);
             return this.#store.operations(step, { by: 'coordinator' });
           }),
           ...[...groups].map((group) => op.put(keys.pace(group), pace)),

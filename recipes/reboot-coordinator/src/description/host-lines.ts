@@ -1,6 +1,7 @@
 import { localTimeText } from '../policy/calendar/format-time.ts';
 import { firstOf, hostProblems, problemText } from '../policy/host-problems.ts';
 import { hostWord } from '../policy/host-text.ts';
+import { decodeView } from '../policy/host-view.ts';
 import { showLabels } from '../policy/records/labels.ts';
 import { orderText } from '../policy/records/records.ts';
 import type { HostStatus } from '../policy/status.ts';
@@ -40,7 +41,7 @@ export function hostLines(host: HostStatus, now: number, timeZone = 'UTC'): stri
   if (host.hasNoChecks) lines.push(`  ${noChecksText(host)}`);
   if (host.failure !== undefined) lines.push(`  failed: ${host.failure.reason}`);
   lines.push(...refusalTexts(host, now).map((text) => `  ${text}`));
-  const failing = firstOf(hostProblems(host, now), 'red');
+  const failing = firstOf(hostProblems(decodeView(host), now), 'red');
   if (failing !== undefined && grant === undefined)
     lines.push(`  the host counts against its group's limit because ${failing.why}`);
   if (state !== 'waiting') return [...lines, ...nextStepLines(host, now)];
@@ -68,7 +69,7 @@ function manualRebootLines(host: HostStatus): string[] {
 
 function nextStepLines(host: HostStatus, now: number): string[] {
   const [{ via, paused, grant }, id] = [host, hostWord(host)];
-  const problems = hostProblems(host, now);
+  const problems = hostProblems(decodeView(host), now);
   const lines: string[] = [];
   if (grant === undefined) {
     const problem = firstOf(problems, 'left', 'absent', 'starting');

@@ -5,8 +5,8 @@ import {
   hostProblems,
   problemText,
 } from '../policy/host-problems.ts';
+import { decodeView } from '../policy/host-view.ts';
 import { holdsSlot } from '../policy/records/phases.ts';
-import { decodePhase } from '../policy/records/stored-host.ts';
 import { type Block, waitSentence } from '../policy/rules/wait-reason.ts';
 import type { FleetStatus, HostStatus } from '../policy/status.ts';
 import { obstacleOf } from '../policy/steps/patch-issues.ts';
@@ -17,7 +17,7 @@ function problemOf(
   host: HostStatus,
   ...kinds: readonly HostProblem['kind'][]
 ): HostProblem | undefined {
-  return firstOf(hostProblems(host, host.since), ...kinds);
+  return firstOf(hostProblems(decodeView(host), host.since), ...kinds);
 }
 
 export function hostName({ name, id }: Pick<HostStatus, 'name' | 'id'>): string {
@@ -53,7 +53,7 @@ export function causeText({ request, failure, refusedAt }: HostStatus): string {
  * @param now if given, the text includes the maximum remaining wait.
  */
 export function delayText(host: HostStatus, now?: number): string | undefined {
-  const phase = decodePhase(host);
+  const { phase } = decodeView(host);
   if (!holdsSlot(phase) || phase.kind === 'rebooting') return undefined;
   const unhealthy = problemOf(host, 'red')?.why;
   // The failure is shown already.
@@ -99,7 +99,7 @@ export function noChecksText(host: HostStatus): string | undefined {
  * the conflict.
  */
 export function refusalTexts(host: HostStatus, now: number): string[] {
-  return hostProblems(host, now)
+  return hostProblems(decodeView(host), now)
     .filter(({ kind }) => kind === 'refused' || kind === 'clone')
     .map((problem) => {
       const { kind, since = now, why } = problem;

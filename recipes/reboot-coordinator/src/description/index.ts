@@ -2,8 +2,9 @@
  * Describes a fleet's state as text for the CLI, the console and webhooks. The strings contain
  * names and reasons supplied by hosts, so callers must escape them.
  */
-export { isDown } from '../policy/host-problems.ts';
+
 export { failedText, hostWord, listText } from '../policy/host-text.ts';
+export { isDown } from '../policy/host-view.ts';
 export { orderText } from '../policy/records/records.ts';
 export {
   fleetRows,

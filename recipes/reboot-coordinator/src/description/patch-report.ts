@@ -1,5 +1,6 @@
 /** Answers whether a fleet is patched. */
 import { doubtKinds, firstOf, hostProblems, problemText } from '../policy/host-problems.ts';
+import { decodeView } from '../policy/host-view.ts';
 import type { FleetStatus, HostStatus } from '../policy/status.ts';
 import { hostName, reasonText, stateText } from './host.ts';
 import { roundedDuration } from './time.ts';
@@ -37,13 +38,13 @@ export interface PatchReport {
 
 export function patchReport({ at, hosts: all, groups, blocks }: FleetStatus): PatchReport {
   // A host that has left is about to be removed, patched or not.
-  const hosts = all.filter((host) => !firstOf(hostProblems(host, at), 'left'));
+  const hosts = all.filter((host) => !firstOf(hostProblems(decodeView(host), at), 'left'));
   const waiting: ReportedHost[] = [];
   const outdated: ReportedHost[] = [];
   const unknown: ReportedHost[] = [];
   const clones: string[] = [];
   for (const host of hosts) {
-    const problems = hostProblems(host, at);
+    const problems = hostProblems(decodeView(host), at);
     const doubt = firstOf(problems, 'absent', 'old-agent', 'silent', ...doubtKinds);
     if ((host.request ?? host.grant ?? firstOf(problems, 'failed')) !== undefined) {
       waiting.push(toReportedHost(host, host.request?.at ?? host.since, waitText(host, at)));

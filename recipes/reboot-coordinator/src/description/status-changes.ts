@@ -1,4 +1,4 @@
-import { isDown } from '../policy/host-problems.ts';
+import { isDown } from '../policy/host-view.ts';
 import type { FleetStatus, HostStatus } from '../policy/status.ts';
 import {
   causeText,

@@ -1,4 +1,11 @@
-import { type Health, holdsSlot, type Phase, requestOf, soakStateOf } from './records/phases.ts';
+import {
+  type Health,
+  holdsSlot,
+  type Phase,
+  type RegisteredHost,
+  requestOf,
+  soakStateOf,
+} from './records/phases.ts';
 import type { AliveRecord, HostRecord, Order } from './records/records.ts';
 import { policyDefaults } from './records/settings.ts';
 import type { Availability } from './slot-usage.ts';
@@ -7,6 +14,8 @@ import type { Availability } from './slot-usage.ts';
 export interface FleetHost {
   readonly record: HostRecord;
   readonly revision: number;
+  /** The record, decoded once when it was read. Steps start from this. */
+  readonly decoded: RegisteredHost;
   readonly phase: Phase;
   readonly health: Health;
   readonly alive: AliveRecord | undefined;
@@ -14,12 +23,14 @@ export interface FleetHost {
   readonly ordered: Order | undefined;
 }
 
+type HostHealth = Pick<FleetHost, 'record' | 'phase' | 'health' | 'alive'>;
+
 /**
  * Returns whether the host is up and, if not, how it counts against the limits. A host with an
  * agent is up only while the agent is connected and has confirmed that the checks pass. A host
  * without an agent is up unless it holds a slot.
  */
-export function availabilityOf(host: FleetHost): Availability {
+export function availabilityOf(host: HostHealth): Availability {
   const { record, phase, health, alive } = host;
   if (holdsSlot(phase)) return 'failure' in phase ? 'lost' : 'busy';
   if (record.via === 'agent' && (alive === undefined || isUnproven(host))) return 'lost';
@@ -30,7 +41,7 @@ export function availabilityOf(host: FleetHost): Availability {
 /**
  * Returns whether the checks have yet to pass for the soak period in the agent's current session.
  */
-export function isUnproven({ phase, health, alive }: FleetHost): boolean {
+export function isUnproven({ phase, health, alive }: HostHealth): boolean {
   // 0.1.0 agents report no session and never confirm their health.
   if (alive?.session === undefined || health.kind === 'unhealthy' || holdsSlot(phase)) return false;
   return health.kind === 'unproven' || health.session !== alive.session;

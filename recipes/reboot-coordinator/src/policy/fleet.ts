@@ -9,7 +9,7 @@ import type { FleetKey, FleetKeys } from './records/keys.ts';
 import { holdsSlot, type Request, requestOf } from './records/phases.ts';
 import type { DeliveryFailure, Order, PaceRecord, UnmetCondition } from './records/records.ts';
 import { type FleetPolicy, policyDefaults } from './records/settings.ts';
-import { decodeHealth, decodePhase } from './records/stored-host.ts';
+import { decodeHost } from './records/stored-host.ts';
 import { readFleet, readGroup } from './records/stored-policies.ts';
 import {
   readAlive,
@@ -212,8 +212,9 @@ export class Fleet {
     this.#annotations.delete(id);
     const { alive, paused, ordered } = annotations;
     const { record, revision } = now;
-    const [phase, health] = [decodePhase(record), decodeHealth(record)];
-    const host = { record, revision, phase, health, alive, paused, ordered };
+    const decoded = decodeHost(record);
+    const { phase, health } = decoded;
+    const host = { record, revision, decoded, phase, health, alive, paused, ordered };
     this.#hosts.set(id, host);
     this.#count(host, 1);
   }

@@ -1,12 +1,10 @@
 /** Diagnoses a host's problems for the CLI, the console, metrics and webhooks. */
+
 import { localTimeText } from './calendar/format-time.ts';
-import { removalTimeOf } from './departed-hosts.ts';
-import { availabilityOf, type FleetHost, isQuarantined, isUnproven } from './fleet-host.ts';
 import { hostWord, quarantineTexts } from './host-text.ts';
+import type { DescribedHost } from './host-view.ts';
 import { type Health, holdsSlot, type Phase, requestOf } from './records/phases.ts';
-import type { AliveRecord, HostRecord, Order } from './records/records.ts';
-import { type GroupPolicy, policyDefaults } from './records/settings.ts';
-import { decodeHealth, decodePhase } from './records/stored-host.ts';
+import { policyDefaults } from './records/settings.ts';
 import { refusedMachines, replacementHint } from './steps/duplicate-ids.ts';
 import { needsOperator } from './steps/patch-issues.ts';
 import { cloneAdvice, isActiveClone } from './steps/registration.ts';
@@ -46,91 +44,12 @@ export type HostProblem = Problem<
   | 'no-checks'
 >;
 
-/** A host's record, combined with its other keys and its group's policy. */
-export interface HostView extends HostRecord {
-  /** Whether the agent is connected; always true for a host without an agent. */
-  readonly isAlive: boolean;
-  /**
-   * Set until the agent has confirmed that the checks pass. Until then, the host counts as down.
-   */
-  readonly isUnproven?: true | undefined;
-  /** Set if the agent is too old to report failing sources. */
-  readonly hidesFaults?: true | undefined;
-  /** Set if neither the agent nor the group has any checks. */
-  readonly hasNoChecks?: true | undefined;
-  /**
-   * Whether the agent can determine which version the host will boot; undefined if the agent is
-   * disconnected or older than 1.2.
-   */
-  readonly knowsTarget?: boolean | undefined;
-  readonly paused?: Order | undefined;
-  readonly isQuarantined: boolean;
-  /** When the coordinator will remove the host. Set only if the agent was stopped permanently. */
-  readonly removalAt?: number | undefined;
-  /** For a host that is out of rotation, until when that counts as routine work. Added in 1.4. */
-  readonly routineUntil?: number | undefined;
-}
-
-/** Longer than a deploy keeps one host out of rotation, and than most reboots without a slot. */
-export const routineMsMax = 10 * 60_000;
-
-/** A host that is back in rotation still counts as down for the soak period. */
-export function routineUntilOf(
-  { health }: FleetHost,
-  policy: GroupPolicy | undefined,
-): number | undefined {
-  if (health.kind !== 'unhealthy' || health.cause === 'check' || health.since === undefined)
-    return undefined;
-  return health.since + routineMsMax + (policy?.soakMs ?? policyDefaults.soakMs);
-}
-
-export function viewOf(host: FleetHost, policy: GroupPolicy | undefined): HostView {
-  const { record, alive, paused } = host;
-  const removalAt = removalTimeOf(host, policy);
-  const routineUntil = routineUntilOf(host, policy);
-  const added: Omit<HostView, keyof HostRecord> = {
-    isAlive: record.via !== 'agent' || alive !== undefined,
-    ...(isUnproven(host) ? { isUnproven: true } : {}),
-    ...(alive === undefined || alive.tellsFaults === true ? {} : { hidesFaults: true }),
-    ...(alive?.hasChecks === false && !policy?.checks?.length ? { hasNoChecks: true } : {}),
-    ...(alive?.knowsTarget === undefined ? {} : { knowsTarget: alive.knowsTarget }),
-    ...(paused === undefined ? {} : { paused }),
-    isQuarantined: isQuarantined(record, policy?.bootsMax),
-    ...(removalAt === undefined ? {} : { removalAt }),
-    ...(routineUntil === undefined ? {} : { routineUntil }),
-  };
-  // Faster than spreading the record, which matters because the metrics build a view of every host.
-  return Object.assign({}, record, added);
-}
-
-/**
- * A view has no session, so these stand in for an agent that has finished its soak period and one
- * that hasn't.
- */
-const soakedAgent: AliveRecord = { bootId: '', instance: '' };
-const newAgent: AliveRecord = { ...soakedAgent, session: '' };
-
-/** Returns whether the limits count the host as down. */
-export function isDown(host: HostView): boolean {
-  const agent = host.isUnproven ? newAgent : soakedAgent;
-  const use = availabilityOf({
-    record: host,
-    revision: 0,
-    phase: decodePhase(host),
-    health: decodeHealth(host),
-    alive: host.isAlive ? agent : undefined,
-    paused: host.paused,
-    ordered: undefined,
-  });
-  return use === 'lost';
-}
-
 /** Returns what is wrong with a host, the most urgent problem first. */
-export function hostProblems(host: HostView, now: number): readonly HostProblem[] {
+export function hostProblems(host: DescribedHost, now: number): readonly HostProblem[] {
   const departure = departureOf(host);
   // Other problems no longer matter if the host is about to be removed.
   if (departure !== undefined) return [departure];
-  const phase = decodePhase(host);
+  const { phase } = host;
   return [
     failureProblemOf(host, phase),
     quarantineOf(host),
@@ -157,13 +76,13 @@ export function problemText({ why, cure }: Problem): string {
   return cure === undefined ? why : `${why}; ${cure}`;
 }
 
-function departureOf({ leftAt: since, removalAt }: HostView): HostProblem | undefined {
+function departureOf({ leftAt: since, removalAt }: DescribedHost): HostProblem | undefined {
   if (removalAt === undefined) return undefined;
   const cure = `the host will be removed at ${localTimeText(removalAt, 'UTC')}`;
   return { kind: 'left', since, why: 'its agent has stopped', cure, needsPerson: false };
 }
 
-function failureProblemOf(host: HostView, phase: Phase): HostProblem | undefined {
+function failureProblemOf(host: DescribedHost, phase: Phase): HostProblem | undefined {
   if (!('failure' in phase)) return undefined;
   const kind = phase.kind === 'overdue' ? 'overdue' : 'failed';
   // Without a slot, the host is in service, but with another version than expected.
@@ -173,24 +92,30 @@ function failureProblemOf(host: HostView, phase: Phase): HostProblem | undefined
 
 const repair = 'fix the host or the check';
 
-function slotRemedyOf(host: HostView, phase: Phase): string {
-  const [{ via, isAlive, unfit }, id] = [host, hostWord(host)];
+function slotRemedyOf(host: DescribedHost, phase: Phase): string {
+  const [{ via, isAlive, health }, id] = [host, hostWord(host)];
   if (via !== 'agent')
     return `check its console, and only if it cannot be recovered, run: lockstep reboot release ${id} --reason WHY`;
   // Releasing the slot wouldn't help, because the host counts against the limit for as long as it
   // is down.
   if (!isAlive)
     return `check its console, and only if it cannot be recovered, run: lockstep reboot decommission ${id}`;
-  const isBack = phase.kind === 'overdue' && phase.step === 'verifying' && unfit === undefined;
+  const isBack =
+    phase.kind === 'overdue' && phase.step === 'verifying' && health.kind !== 'unhealthy';
   return isBack ? 'it is back up, but its checks must keep passing for the soak period' : repair;
 }
 
-function quarantineOf(host: HostView): HostProblem | undefined {
+function quarantineOf(host: DescribedHost): HostProblem | undefined {
   if (!host.isQuarantined) return undefined;
-  return { kind: 'quarantined', since: host.since, ...quarantineTexts(host), needsPerson: true };
+  return {
+    kind: 'quarantined',
+    since: host.phase.since,
+    ...quarantineTexts(host),
+    needsPerson: true,
+  };
 }
 
-function refusalsOf(host: HostView, now: number): HostProblem[] {
+function refusalsOf(host: DescribedHost, now: number): HostProblem[] {
   const { refusedAt, isAlive } = host;
   if (refusedAt === undefined) return [];
   const refusal = (since: number, why: string, option?: string): HostProblem => {
@@ -223,7 +148,7 @@ function refusalsOf(host: HostView, now: number): HostProblem[] {
 }
 
 /** A host with a slot is expected to be disconnected or unhealthy until it becomes overdue. */
-function absenceOf(host: HostView, phase: Phase): HostProblem | undefined {
+function absenceOf(host: DescribedHost, phase: Phase): HostProblem | undefined {
   if (host.isAlive) return undefined;
   const why = 'its agent is not responding';
   if (holdsSlot(phase)) return { kind: 'absent', why, needsPerson: false };
@@ -231,8 +156,8 @@ function absenceOf(host: HostView, phase: Phase): HostProblem | undefined {
   return { kind: 'absent', why, cure, needsPerson: true };
 }
 
-function healthOf(host: HostView, phase: Phase, now: number): HostProblem | undefined {
-  const health = decodeHealth(host);
+function healthOf(host: DescribedHost, phase: Phase, now: number): HostProblem | undefined {
+  const { health } = host;
   if (host.isUnproven) {
     const cure = 'it will count as up once its checks have passed for the soak period';
     return { kind: 'starting', why: whyUnverified(host, health), cure, needsPerson: false };
@@ -246,7 +171,7 @@ function healthOf(host: HostView, phase: Phase, now: number): HostProblem | unde
 }
 
 /** A host is `unproven` when it is new, and after an operator has released its slot. */
-function whyUnverified({ isDrained }: HostView, health: Health): string {
+function whyUnverified({ isDrained }: DescribedHost, health: Health): string {
   if (isDrained === true) return 'it is still drained';
   return health.kind === 'unproven'
     ? 'it has just entered service'
@@ -257,7 +182,11 @@ function whyUnverified({ isDrained }: HostView, health: Health): string {
 const fleetLockSilenceMs = 60 * 24 * 3_600_000;
 
 /** Returns why the host might need a reboot without reporting it. */
-function reportingProblemOf(host: HostView, phase: Phase, now: number): HostProblem | undefined {
+function reportingProblemOf(
+  host: DescribedHost,
+  phase: Phase,
+  now: number,
+): HostProblem | undefined {
   if (host.hidesFaults) {
     const why = 'its agent is too old to report failing sources';
     return { kind: 'old-agent', why, cure: 'upgrade the agent to 1.1 or later', needsPerson: true };
@@ -270,7 +199,10 @@ function reportingProblemOf(host: HostView, phase: Phase, now: number): HostProb
   return { kind: 'silent', since, why, cure, needsPerson: true };
 }
 
-function patchProblemOf({ unknownNeed: need }: HostView, now: number): HostProblem | undefined {
+function patchProblemOf(
+  { unknownNeed: need }: DescribedHost,
+  now: number,
+): HostProblem | undefined {
   if (need === undefined) return undefined;
   const { cause, since, why } = need;
   const isOutdated = cause === 'outdated' || cause === 'only-balancer';

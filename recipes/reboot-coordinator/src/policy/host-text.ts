@@ -61,7 +61,10 @@ function whyDown(host: FleetHost): readonly [one: string, several: string] {
  * Explains why a host in a reboot loop is quarantined. Resuming it without a fix would only restart
  * the loop.
  */
-export function quarantineTexts(host: HostRecord): { readonly why: string; readonly cure: string } {
+export function quarantineTexts(host: Pick<HostRecord, 'id' | 'name' | 'loop'>): {
+  readonly why: string;
+  readonly cure: string;
+} {
   const { boots = 0, cause = '' } = host.loop ?? {};
   return {
     why: `${boots} ${boots === 1 ? 'reboot' : 'reboots'} for ${cause} did not help`,

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Fleet } from './fleet.ts';
 import { availabilityOf } from './fleet-host.ts';
-import { isDown, type Problem, problemText } from './host-problems.ts';
+import { type Problem, problemText } from './host-problems.ts';
+import { isDown } from './host-view.ts';
 import { FleetKeys } from './records/keys.ts';
 import { statusOf } from './status.ts';
 

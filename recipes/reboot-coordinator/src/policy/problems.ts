@@ -5,7 +5,8 @@ import { blockRemedy, failuresText } from './failure-text.ts';
 import type { Fleet } from './fleet.ts';
 import type { FleetGroup } from './fleet-group.ts';
 import { type FleetHost, nameOf } from './fleet-host.ts';
-import { type HostProblem, hostProblems, type Problem, viewOf } from './host-problems.ts';
+import { type HostProblem, hostProblems, type Problem } from './host-problems.ts';
+import { describeHost } from './host-view.ts';
 import type { AliveRecord, DeliveryFailure } from './records/records.ts';
 import type { Circumstances } from './rules/circumstances.ts';
 import { reasonsIn, type WaitReasons } from './rules/decision.ts';
@@ -160,7 +161,7 @@ export function diagnoseGroups(fleet: Fleet, what: Circumstances): GroupDiagnosi
     group,
     ofGroup: groupProblems(fleet, group, what),
     ofHosts: [...group.hosts.values()].flatMap((host) =>
-      hostProblems(viewOf(host, group.policy), what.now).map((one) => ({ host, ...one })),
+      hostProblems(describeHost(host, group.policy), what.now).map((one) => ({ host, ...one })),
     ),
   }));
 }

@@ -2,7 +2,7 @@ import { hasLeft } from './departed-hosts.ts';
 import type { Fleet } from './fleet.ts';
 import type { FleetGroup } from './fleet-group.ts';
 import { availabilityOf, type FleetHost, isUnproven } from './fleet-host.ts';
-import { routineUntilOf } from './host-problems.ts';
+import { routineUntilOf } from './host-view.ts';
 import { healthFailureOf } from './records/phases.ts';
 import type { WaitReasons } from './rules/decision.ts';
 import type { Block, BlockKind } from './rules/wait-reason.ts';

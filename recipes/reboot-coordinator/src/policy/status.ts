@@ -3,7 +3,8 @@ import type { Opening } from './calendar/schedule.ts';
 import type { Fleet } from './fleet.ts';
 import type { FleetGroup } from './fleet-group.ts';
 import type { FleetHost } from './fleet-host.ts';
-import { type HostProblem, type HostView, hostProblems, viewOf } from './host-problems.ts';
+import { type HostProblem, hostProblems } from './host-problems.ts';
+import { describeHost, type HostView, viewOf } from './host-view.ts';
 import { type Incident, incidentsIn } from './incidents.ts';
 import { type FleetProblem, fleetProblems, type GroupProblem, groupProblems } from './problems.ts';
 import { showLimit } from './records/limit.ts';
@@ -170,7 +171,7 @@ function hostStatus(
   return Object.assign(view, {
     ...(position === undefined ? {} : { position }),
     ...(host.phase.kind === 'waiting' ? { whyNot: reasons.whyNot(host) } : {}),
-    problems: hostProblems(view, now),
+    problems: hostProblems(describeHost(host, group.policy), now),
   });
 }
 

@@ -3,7 +3,6 @@ import type { FleetGroup } from '../fleet-group.ts';
 import { availabilityOf, type FleetHost, ignoresWindows } from '../fleet-host.ts';
 import { compareEntries, type QueueEntry } from '../host-queue.ts';
 import { policyDefaults } from '../records/settings.ts';
-import { decodeHost } from '../records/stored-host.ts';
 import type { IgnoredHosts } from '../slot-usage.ts';
 import { grantSlot } from '../steps/slots.ts';
 import { backendNamesOf } from './backends.ts';
@@ -201,7 +200,8 @@ function simulateGrant(
   const { record } = host;
   const id = String(fleet.guard.grants + 1);
   const slot = { id, at: now, startBy: now, backends: backendNamesOf(host) };
-  const holding = { ...host, phase: grantSlot(decodeHost(record), slot).host.phase };
+  const { host: decoded } = grantSlot(host.decoded, slot);
+  const holding = { ...host, decoded, phase: decoded.phase };
   count(was, 'busy');
   group.queue(zone ?? '').delete(one);
   fleet.pace = { ...fleet.pace, grantedAt: now };

@@ -3,7 +3,6 @@ import type { FleetGroup } from '../fleet-group.ts';
 import { type FleetHost, isOutOfRotation } from '../fleet-host.ts';
 import { type OverdueStep, type RegisteredHost, slotOf, stateOf } from '../records/phases.ts';
 import { policyDefaults } from '../records/settings.ts';
-import { decodeHost } from '../records/stored-host.ts';
 import { markOverdue, returnSlot } from './slots.ts';
 import type { Step } from './step.ts';
 
@@ -52,7 +51,7 @@ function timedStepOf({ phase }: FleetHost): OverdueStep | undefined {
 }
 
 function expiryStepOf(fleet: Fleet, host: FleetHost, now: number): Step {
-  const [late, step] = [decodeHost(host.record), timedStepOf(host)];
+  const [late, step] = [host.decoded, timedStepOf(host)];
   if (step === undefined) return expireUnusedSlot(late, now);
   const waitsForBalancer =
     step === 'verifying' && host.alive !== undefined && isOutOfRotation(host);
