@@ -19,7 +19,6 @@ import type { HistoryKind, Order, RefusedMachine } from '../policy/records/recor
 import { policyDefaults } from '../policy/records/settings.ts';
 import { encodeHost, manualReason } from '../policy/records/stored-host.ts';
 import { readFailure, readOrder, readVersionPause } from '../policy/records/stored-records.ts';
-import { blame } from '../policy/steps/blame.ts';
 import { confirmMachine, machineToConfirm } from '../policy/steps/duplicate-ids.ts';
 import { requestReboot, resumeHost } from '../policy/steps/requests.ts';
 import { releaseSlot } from '../policy/steps/slots.ts';
@@ -274,9 +273,7 @@ export class OperatorActions {
       host,
       ({ host: known }) => {
         if (known === undefined) throw unknownHost(host);
-        const at = clock.now();
-        const failure = blame(known, { kind: 'released', isAlive }, { at, isPaused });
-        return releaseSlot(known, at, reason, failure);
+        return releaseSlot(known, { at: clock.now(), reason, isAlive, isPaused });
       },
       { by: this.#by, ...call },
     );

@@ -141,7 +141,10 @@ export class RebootScript {
         }),
       );
     },
-    release: (command) => this.#step(command, (now) => slots.releaseSlot(now, this.#now, 'gone')),
+    release: (command) =>
+      this.#step(command, (now) =>
+        slots.releaseSlot(now, { at: this.#now, reason: 'gone', isAlive: true }),
+      ),
     settle: (command) => {
       const id = command.word('a host');
       const step = withdrawRequest(this.#host(id), this.#now);

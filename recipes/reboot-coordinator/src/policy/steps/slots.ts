@@ -363,13 +363,16 @@ function countedFailure(
   );
 }
 
+interface ForcedRelease extends EventContext {
+  readonly reason: string;
+  /** Whether the host's agent is connected. */
+  readonly isAlive: boolean;
+}
+
 /** Releases the slot at an operator's request. */
-export function releaseSlot(
-  host: RegisteredHost,
-  at: number,
-  reason: string,
-  failure?: Step['failure'],
-): Step {
+export function releaseSlot(host: RegisteredHost, release: ForcedRelease): Step {
+  const { at, reason, isAlive } = release;
+  const failure = blame(host, { kind: 'released', isAlive }, release);
   const was = requireAnySlot(host);
   const phase = { kind: 'idle', since: at, lastFailure: failureOf(was) } as const;
   // The host may still be drained, and its agent may be disconnected: let the agent undrain the host later.
