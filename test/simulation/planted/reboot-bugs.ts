@@ -67,7 +67,11 @@ export const rebootBugs: readonly PlantedBug[] = [
   {
     name: 'canary-forgets-its-packages',
     edits: [
-      { file: `${policy}/steps/canary-period.ts`, find: ': name, packages,', replace: ': name,' },
+      {
+        file: `${policy}/steps/canary-period.ts`,
+        find: 'update.name, forMs',
+        replace: 'update.name, packages: undefined, forMs',
+      },
     ],
     effect: 'A failure during the canary period blocks none of the installed packages.',
     world: 'updates',

@@ -3,11 +3,13 @@
  * been healthy for long enough. The coordinator then records it, so that it outlasts that host's
  * later updates, outages and removal.
  */
+
 import type { FleetGroup } from './fleet-group.ts';
 import { availabilityOf, type FleetHost } from './fleet-host.ts';
 import type { FleetState } from './fleet-state.ts';
 import type { CanaryPass, FailureRecord } from './records/records.ts';
 import { policyDefaults } from './records/settings.ts';
+import { passedUpdate } from './records/update.ts';
 import { isClockPaused } from './steps/healthy-time.ts';
 
 /**
@@ -63,8 +65,9 @@ function evidenceOf(host: FleetHost, now: number): CanaryPass[] {
 
 function contradicts({ at, version, packages }: FailureRecord, pass: CanaryPass): boolean {
   if (at < pass.updatedAt || version === undefined) return false;
-  if (pass.packages !== undefined) return pass.packages.some((one) => packages?.includes(one));
-  return pass.version === undefined || pass.version === version;
+  const passed = passedUpdate(pass);
+  if (passed.kind === 'packages') return passed.packages.some((one) => packages?.includes(one));
+  return passed.kind === 'unnamed' || passed.name === version;
 }
 
 export interface GroupPasses {
@@ -83,11 +86,11 @@ export function passesOf(fleet: FleetState, group: FleetGroup, now: number): Gro
   const best = new Map<string, CanaryPass>();
   const offer = (pass: CanaryPass): void => {
     // Only the latest unnamed update of each period matters, because it covers all earlier requests.
-    const name = pass.version ?? pass.packages?.join(' ');
-    const key = name ?? ` ${reached(pass)}`;
+    const { kind, name, packages } = passedUpdate(pass);
+    const key = packages?.join(' ') ?? name ?? ` ${reached(pass)}`;
     const was = best.get(key);
     const measure = (one: CanaryPass): number =>
-      name === undefined ? one.updatedAt : reached(one);
+      kind === 'unnamed' ? one.updatedAt : reached(one);
     if (was === undefined || measure(pass) > measure(was)) best.set(key, pass);
   };
   const failures = [...group.failures.values()];

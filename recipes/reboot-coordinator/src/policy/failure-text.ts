@@ -1,8 +1,10 @@
 /** Explains why a rollout is halted or a version is blocked, and what to do about it. */
+
 import { nameOf } from './fleet-host.ts';
 import type { FleetState } from './fleet-state.ts';
 import { failedText, listText } from './host-text.ts';
 import { type FailureRecord, quoteVersion, type Stop } from './records/records.ts';
+import { namesPackages } from './records/update.ts';
 
 /**
  * `db-1 has failed on 6.1.0-32 (it has no network)`
@@ -52,7 +54,7 @@ export function resumeGroupRemedy(group: string): string {
 export function groupRemedy(fleet: FleetState, group: string, { failures = [] }: Stop): string {
   const resume = resumeGroupRemedy(group);
   const isAllowed = (version: string): boolean =>
-    !version.includes('=') &&
+    !namesPackages(version) &&
     !fleet.blockedVersions.has(version) &&
     !fleet.pausedVersions.has(version);
   const { version } =

@@ -1,7 +1,9 @@
 /** Describes what has happened to hosts in plain English. */
+
 import { type FleetHost, isUnproven, nameOf } from './fleet-host.ts';
 import { holdsSlot } from './records/phases.ts';
 import type { HostRecord } from './records/records.ts';
+import { namesPackages } from './records/update.ts';
 
 const namedMax = 3;
 
@@ -23,7 +25,7 @@ export function hostWord({ id, name }: Pick<HostRecord, 'id' | 'name'>): string 
 /** `has failed on 6.1.0-32`. Packages have a name such as `nginx=1.22`. */
 export function failedText(version: string | undefined, verb: 'has' | 'have' = 'has'): string {
   if (version === undefined) return `${verb} failed`;
-  return `${verb} failed ${version.includes('=') ? 'on the update to' : 'on'} ${version}`;
+  return `${verb} failed ${namesPackages(version) ? 'on the update to' : 'on'} ${version}`;
 }
 
 /** `db-1 has failed on 6.1.0-32`, or `db-1 and db-2 are failing their checks`, for hosts that count as down. */

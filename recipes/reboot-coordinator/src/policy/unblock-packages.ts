@@ -8,6 +8,7 @@ import type { FleetState } from './fleet-state.ts';
 import { retestablePackages } from './records/blocks-and-halts.ts';
 import type { FailureRecord, Stop } from './records/records.ts';
 import { policyDefaults } from './records/settings.ts';
+import { namesPackages } from './records/update.ts';
 
 export interface Unblock {
   /** The name of the block. */
@@ -30,7 +31,8 @@ export function nextUnblock(fleet: FleetState, now: number): Unblock | undefined
       };
       const failures = stop.failures?.map((one) => (one === failure ? rest : one));
       // A block that is named after a kernel still holds that kernel back.
-      const isEmpty = version.includes('=') && failures?.every((one) => one.packages?.length === 0);
+      const isEmpty =
+        namesPackages(version) && failures?.every((one) => one.packages?.length === 0);
       return {
         version,
         packages,

@@ -4,10 +4,12 @@
  * outlasts them. A blocked version is stored as an indefinite pause, which 1.0 and 1.1 coordinators
  * also obey.
  */
+
 import { ifValid } from '../policy-error.ts';
 import { kernelsAmong } from './packages.ts';
 import type { FailureRecord, Order, Stop, VersionPauseRecord } from './records.ts';
 import { readStop } from './stored-records.ts';
+import { decodeUpdate } from './update.ts';
 
 const evidenceMax = 10;
 const namedMax = 3;
@@ -45,7 +47,7 @@ export function retestablePackages({ packages = [], isFallback }: FailureRecord)
  * already run it.
  */
 export function isOnlyForNewKernel({ failures = [] }: Stop): boolean {
-  return failures.length > 0 && failures.every(({ isNewKernel }) => isNewKernel === true);
+  return failures.length > 0 && failures.every((one) => decodeUpdate(one).kind === 'kernel');
 }
 
 /**
@@ -62,7 +64,7 @@ export function widenBlock(stop: Stop, later: Iterable<FailureRecord>): Stop {
       continue;
     const held = new Set(blockedPackagesOf(result));
     const isWider =
-      (isOnlyForNewKernel(result) && failure.isNewKernel !== true) ||
+      (isOnlyForNewKernel(result) && decodeUpdate(failure).kind !== 'kernel') ||
       failure.packages?.some((one) => !held.has(one));
     if (isWider) result = { ...result, failures: [...failures, failure] };
   }

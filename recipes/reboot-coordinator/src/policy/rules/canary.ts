@@ -10,6 +10,7 @@ import { downSentence } from '../host-text.ts';
 import { holdsSlot, requestOf } from '../records/phases.ts';
 import type { CanaryPass, HostRecord } from '../records/records.ts';
 import { policyDefaults } from '../records/settings.ts';
+import { passedUpdate, requestedUpdate, type Update } from '../records/update.ts';
 import type { CanaryResult, HostContext } from './rule-context.ts';
 import { type Block, lastingReason } from './wait-reason.ts';
 
@@ -24,20 +25,21 @@ export function canaryWaitReason(given: HostContext): Block | undefined {
   const request = requestOf(host.phase);
   if (canary === undefined || request === undefined) return undefined;
   const what = { ...given, canary, forMs };
-  const { target, origin, at, packages } = request;
+  const { origin, at } = request;
+  const { kind, name, packages } = requestedUpdate(request, host.record.version);
   const cached = (key: string, find: () => CanaryResult): CanaryResult => {
     const result = canaryResults.get(key) ?? find();
     canaryResults.set(key, result);
     return result;
   };
-  if (packages !== undefined) {
+  if (kind === 'packages') {
     const result = cached('packages', () => packageResult(what));
     if (packages.every((one) => result.packages?.has(one))) return undefined;
     return result.block ?? headStart(what, at);
   }
-  if (target !== undefined && target !== host.record.version)
-    return cached(`version ${target}`, () => ({ block: versionWaitReason(what, target) })).block;
-  if (target === undefined && canary !== group.name) return unknownTarget(canary);
+  if (kind === 'kernel' && name !== undefined)
+    return cached(`version ${name}`, () => ({ block: versionWaitReason(what, name) })).block;
+  if (name === undefined && canary !== group.name) return unknownTarget(canary);
   if (origin === 'operator' || host.ordered !== undefined) return undefined;
   const { coversUntil = Number.NEGATIVE_INFINITY, block } = cached('unnamed', () =>
     unnamedResult(what),
@@ -66,11 +68,15 @@ function unknownTarget(canary: string): Block {
   );
 }
 
-function passesIn({ fleet, forMs, now }: CanaryContext, names: readonly string[]): CanaryPass[] {
+function passesIn(
+  { fleet, forMs, now }: CanaryContext,
+  names: readonly string[],
+  kind: Update['kind'],
+): CanaryPass[] {
   return [...new Set(names)]
     .flatMap((name) => fleet.groups.get(name) ?? [])
     .flatMap((group) => passesOf(fleet, group, now).all)
-    .filter(({ healthyMs }) => healthyMs >= forMs);
+    .filter((pass) => pass.healthyMs >= forMs && passedUpdate(pass).kind === kind);
 }
 
 function versionWaitReason(what: CanaryContext, target: string): Block | undefined {
@@ -78,7 +84,7 @@ function versionWaitReason(what: CanaryContext, target: string): Block | undefin
   const hosts = othersIn(what, canary);
   const running = hosts.filter(({ record }) => record.version === target);
   const down = running.find((host) => availabilityOf(host) === 'lost');
-  const hasPassed = passesIn(what, [canary]).some(({ version }) => version === target);
+  const hasPassed = passesIn(what, [canary], 'kernel').some(({ version }) => version === target);
   // Within its own group, a canary that is down already counts against the limit.
   if (hasPassed && (down === undefined || canary === group.name)) return undefined;
   if (down !== undefined) return canaryDownReason(down);
@@ -100,16 +106,15 @@ function versionWaitReason(what: CanaryContext, target: string): Block | undefin
  * after the request has stayed healthy.
  */
 function unnamedResult(what: CanaryContext): CanaryResult {
-  const passes = passesIn(what, [what.canary, what.group.name]);
-  const unnamed = passes.filter(({ version, packages }) => (version ?? packages) === undefined);
-  const coversUntil = highest(unnamed.map(({ updatedAt }) => updatedAt));
+  const passes = passesIn(what, [what.canary, what.group.name], 'unnamed');
+  const coversUntil = highest(passes.map(({ updatedAt }) => updatedAt));
   const testedSince = ({ updatedAt }: HostRecord): number | undefined =>
     updatedAt !== undefined && updatedAt > coversUntil ? updatedAt : undefined;
   return downCanary(what) ?? { coversUntil, block: testInProgress(what, testedSince) };
 }
 
 function packageResult(what: CanaryContext): CanaryResult {
-  const passes = passesIn(what, [what.canary, what.group.name]).filter((one) => one.packages);
+  const passes = passesIn(what, [what.canary, what.group.name], 'packages');
   const packages = new Set(passes.flatMap((pass) => pass.packages ?? []));
   const lastPassedAt = highest(passes.map(({ updatedAt }) => updatedAt));
   const testedSince = ({ installed, trying }: HostRecord): number | undefined => {

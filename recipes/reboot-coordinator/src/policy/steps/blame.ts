@@ -1,7 +1,22 @@
 /** Decides whether something that happened to a host is evidence against an update, and against which one. */
-import { kernelsAmong, packagesText, updateName } from '../records/packages.ts';
-import { holdsSlot, isPastReboot, type RegisteredHost, slotOf } from '../records/phases.ts';
+
+import { kernelsAmong, packagesText } from '../records/packages.ts';
+import {
+  holdsSlot,
+  isPastReboot,
+  type RegisteredHost,
+  type SlotPhase,
+  slotOf,
+} from '../records/phases.ts';
 import { policyDefaults } from '../records/settings.ts';
+import {
+  decodeUpdate,
+  encodeUpdate,
+  kernelUpdate,
+  packageUpdate,
+  type Update,
+  unnamedUpdate,
+} from '../records/update.ts';
 import { isOlder } from './healthy-time.ts';
 import type { Step } from './step.ts';
 
@@ -32,8 +47,6 @@ export interface EventContext {
 }
 
 type Blame = Step['failure'];
-
-const kernelFallback = { isFallback: true, isNewKernel: true };
 
 /** Returns the failure to record for an event, if any. */
 export function blame(
@@ -71,17 +84,21 @@ function failureFor(host: RegisteredHost, event: HostEvent, at: number): Blame {
 function blameSlot(host: RegisteredHost, reason: string, at: number, only?: 'kernel'): Blame {
   const { phase } = host;
   if (!holdsSlot(phase) || phase.slot.wasRed === true) return undefined;
-  const { id, installed, version: before } = phase.slot;
+  const update = slotUpdate(host, phase, only);
+  return { id: phase.slot.id, at, reason, ...encodeUpdate(update) };
+}
+
+function slotUpdate(host: RegisteredHost, { slot, request }: SlotPhase, only?: 'kernel'): Update {
   const booted = bootedVersion(host);
-  // A requested reboot into the same version brings no update that could be at fault.
-  const isUpdate = phase.request.origin === 'source' || booted !== before;
-  const isNewKernel = (booted !== undefined && booted !== before) || undefined;
+  const isNewKernel = booted !== undefined && booted !== slot.version;
   // The kernel may have been installed under an earlier slot.
-  const packages = installed ?? (isNewKernel && host.newKernels);
-  const failure = { id, at, reason, version: isUpdate ? booted : undefined, isNewKernel };
-  if (only === 'kernel') return { ...failure, packages: kernelsAmong(packages) };
-  if (packages === undefined || packages.length === 0) return failure;
-  return { ...failure, packages, version: isNewKernel ? booted : updateName(packages) };
+  const installed = slot.installed ?? (isNewKernel ? host.newKernels : undefined);
+  const packages = only === 'kernel' || !installed?.length ? kernelsAmong(installed) : installed;
+  if (isNewKernel) return kernelUpdate(booted, packages);
+  // A manual reboot into the same version brings no update that could be at fault.
+  const name = request.origin === 'source' ? booted : undefined;
+  if (packages === undefined) return unnamedUpdate(name);
+  return only === 'kernel' ? { kind: 'packages', name, packages } : packageUpdate(packages);
 }
 
 /** Returns the version that the host has booted or tried to boot with its slot, if known. */
@@ -94,11 +111,7 @@ function bootedVersion({ phase, version }: RegisteredHost): string | undefined {
 
 function blameUnhealthy({ id, trying }: RegisteredHost, reason: string, at: number): Blame {
   if (trying?.redSince === undefined) return undefined;
-  return { id: `red-${trying.redSince}-${id}`, at, reason, ...updateOf(trying) };
-}
-
-function updateOf({ version, packages, isNewKernel }: Update): Update {
-  return { version, packages, isNewKernel };
+  return { id: `red-${trying.redSince}-${id}`, at, reason, ...encodeUpdate(decodeUpdate(trying)) };
 }
 
 function blameRelease(host: RegisteredHost, isAlive: boolean, at: number): Blame {
@@ -123,7 +136,7 @@ function blameRemoval(host: RegisteredHost, isAlive: boolean, at: number): Blame
   if (!isSilent && trying.isSuspect !== true) return undefined;
   const what = isSilent ? 'stopped responding' : 'needed a reboot to recover';
   const reason = `${name} ${what} during its canary period and was removed`;
-  return { id: `silent-${at}-${id}`, at, reason, ...updateOf(trying) };
+  return { id: `silent-${at}-${id}`, at, reason, ...encodeUpdate(decodeUpdate(trying)) };
 }
 
 /** Returns whether the failure of the host's current slot has already been blamed on an update. */
@@ -134,8 +147,7 @@ export function isSlotBlamed({ phase }: RegisteredHost): boolean {
 function blameDowngrade({ id }: RegisteredHost, packages: readonly string[], at: number): Blame {
   if (packages.length === 0) return undefined;
   const reason = `it was rolled back from ${packagesText(packages)}`;
-  const version = updateName(packages);
-  return { id: `rollback-${at}-${id}`, at, reason, version, packages, isFallback: true };
+  return { id: `rollback-${at}-${id}`, at, reason, ...fallbackFrom(packageUpdate(packages)) };
 }
 
 function blameStart(host: RegisteredHost, event: StartEvent, at: number): Blame {
@@ -146,7 +158,7 @@ function blameStart(host: RegisteredHost, event: StartEvent, at: number): Blame 
   // An operator has released the slot, so no verification will report the failed trial.
   if (failedKernel && slot === undefined && reboot !== 'none') {
     const reason = `it failed to boot ${failedKernel}`;
-    return { id: `trial-${at}-${id}`, at, reason, version: failedKernel, ...kernelFallback };
+    return { id: `trial-${at}-${id}`, at, reason, ...fallbackFrom(kernelUpdate(failedKernel)) };
   }
   // A crash during a trial ends in the previous kernel, which the verification reports.
   if (trialBoot !== undefined && slot !== undefined && slot.version !== version) return undefined;
@@ -156,32 +168,34 @@ function blameStart(host: RegisteredHost, event: StartEvent, at: number): Blame 
   const target = phase.kind === 'rebooting' ? phase.request.target : undefined;
   if (isOlder(host, booted, version) && [undefined, booted, version].includes(target)) {
     const reason = `it was rolled back to ${booted}`;
-    const packages = kernelsAmong(update.packages);
-    return { id: `rollback-${at}-${id}`, at, reason, version, packages, ...kernelFallback };
+    const kernel = kernelUpdate(version, kernelsAmong(update.packages));
+    return { id: `rollback-${at}-${id}`, at, reason, ...fallbackFrom(kernel) };
   }
   // Booting a version that the host has never run is deliberate, not a crash.
   const isNew = booted !== version && !earlier.some((one) => one.version === booted);
   if (reboot !== 'unexplained' || isNew) return undefined;
   const reason = 'it rebooted without a slot after an update';
-  return { id: `crash-${at}-${id}`, at, reason, ...update, isCrash: true };
+  return { id: `crash-${at}-${id}`, at, reason, ...encodeUpdate(update), isCrash: true };
 }
 
-type Update = Pick<NonNullable<Blame>, 'version' | 'packages' | 'isNewKernel'>;
+function fallbackFrom(update: Update): Partial<Blame> {
+  return { ...encodeUpdate(update), isFallback: true };
+}
 
 /** Returns the update that the host is testing, or for which it has rebooted in the past week. */
 export function recentUpdate(host: RegisteredHost, at: number): Update | undefined {
   const { version, phase, trying, updatedAt, installed } = host;
-  if (trying !== undefined) return updateOf(trying);
+  if (trying !== undefined) return decodeUpdate(trying);
   const slot = slotOf(phase);
   if (isPastReboot(phase)) {
-    const isNewKernel = version !== slot?.version || undefined;
+    const isNewKernel = version !== slot?.version;
     return isRecent(phase.since, at)
-      ? { version, packages: slot?.installed, isNewKernel }
+      ? decodeUpdate({ version, packages: slot?.installed, isNewKernel })
       : undefined;
   }
   if (updatedAt === undefined || !isRecent(updatedAt, at)) return undefined;
   const packages = installed?.at === updatedAt ? installed.packages : undefined;
-  return { version, packages, isNewKernel: host.kernelChangedAt === updatedAt || undefined };
+  return decodeUpdate({ version, packages, isNewKernel: host.kernelChangedAt === updatedAt });
 }
 
 /** Returns the packages of the host's last installation, if that was in the past week. */

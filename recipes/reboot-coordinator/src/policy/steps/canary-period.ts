@@ -2,8 +2,17 @@
  * A canary host's canary period lasts from an update until the host has been healthy for
  * `canaryForMs`. During that time, a persistently failing check is blamed on the update.
  */
-import { packagesMax, updateName } from '../records/packages.ts';
-import type { RegisteredHost, SlotPhase } from '../records/phases.ts';
+
+import { packagesMax } from '../records/packages.ts';
+import type { RegisteredHost, Slot, SlotPhase } from '../records/phases.ts';
+import {
+  decodeUpdate,
+  encodeUpdate,
+  kernelUpdate,
+  packageUpdate,
+  type Update,
+  unnamedUpdate,
+} from '../records/update.ts';
 import { blame, recentUpdate } from './blame.ts';
 import { isOlder, withHealthyTimeReset } from './healthy-time.ts';
 import type { Step } from './step.ts';
@@ -23,22 +32,35 @@ export interface NewBoot {
 export function withCanaryPeriod(
   host: RegisteredHost,
   { slot, request }: SlotPhase,
-  { version: running, bootId, canaryForMs: forMs }: NewBoot,
+  boot: NewBoot,
 ): RegisteredHost {
-  const earlier = host.trying;
-  const isNewVersion = running !== slot.version;
-  const isUpdate = isNewVersion
-    ? !isOlder(host, running, slot.version)
-    : request.origin === 'source';
-  if (forMs === undefined || !isUpdate || slot.wasRed === true) return host;
-  // An update that arrives during another's canary period shares the blame for any failure.
+  const { version, canaryForMs } = boot;
+  const isUpdate =
+    version === slot.version ? request.origin === 'source' : !isOlder(host, version, slot.version);
+  if (canaryForMs === undefined || !isUpdate || slot.wasRed === true) return host;
+  const update = updateUnderTest(host.trying && decodeUpdate(host.trying), slot, boot);
+  return { ...withUpdateUnderTest(host, update, canaryForMs), services: slot.services };
+}
+
+/** An update that arrives during another's canary period shares the blame for any failure. */
+function updateUnderTest(earlier: Update | undefined, slot: Slot, boot: NewBoot): Update {
   const all = new Set([...(slot.installed ?? []), ...(earlier?.packages ?? [])]);
   const packages = all.size === 0 ? undefined : [...all].slice(0, packagesMax);
-  const name = earlier?.version ?? (packages === undefined ? running : updateName(packages));
+  if (boot.version !== slot.version) return kernelUpdate(boot.version, packages);
   // After another reboot, an unnamed library update could be the cause of a failure.
-  const isNewKernel = isNewVersion || (bootId === slot.bootId && earlier?.isNewKernel) || undefined;
-  const trying = { version: isNewVersion ? running : name, packages, isNewKernel, forMs };
-  return { ...host, trying, services: slot.services };
+  if (earlier?.kind === 'kernel' && boot.bootId === slot.bootId)
+    return kernelUpdate(earlier.name, packages);
+  const update = packages === undefined ? unnamedUpdate(boot.version) : packageUpdate(packages);
+  return { ...update, name: earlier?.name ?? update.name };
+}
+
+function withUpdateUnderTest(
+  host: RegisteredHost,
+  update: Update | undefined,
+  forMs: number,
+): RegisteredHost {
+  if (update?.name === undefined) return host;
+  return { ...host, trying: { ...encodeUpdate(update), version: update.name, forMs } };
 }
 
 /** Adds the packages that the host was still testing to a new installation, so that it remains their canary. */
@@ -59,9 +81,7 @@ export function withProbation(host: RegisteredHost, at: number): RegisteredHost 
   const { trying } = host;
   if (trying?.redSince !== undefined)
     return { ...host, trying: { ...trying, redSince: undefined, isSuspect: true } };
-  const update = trying === undefined ? recentUpdate(host, at) : undefined;
-  const version = update?.version;
-  return version === undefined ? host : { ...host, trying: { ...update, version, forMs: 0 } };
+  return trying === undefined ? withUpdateUnderTest(host, recentUpdate(host, at), 0) : host;
 }
 
 /**

@@ -1,4 +1,5 @@
 /** The steps by which a host requests a reboot, waits in the queue or withdraws its request. */
+
 import {
   failureOf,
   holdsSlot,
@@ -10,6 +11,7 @@ import {
 } from '../records/phases.ts';
 import type { BackendReport, Failure } from '../records/records.ts';
 import { policyDefaults } from '../records/settings.ts';
+import { requestedUpdate } from '../records/update.ts';
 import type { Step } from './step.ts';
 
 export type RequestFields = Pick<
@@ -149,8 +151,8 @@ export function newVersionOf(
 function rebootLoopOf(host: RegisteredHost, request: Request): NonNullable<RegisteredHost['loop']> {
   const cause = causeOf(host, request);
   const forCause = host.loop?.cause === cause ? host.loop.boots : 0;
-  const isNew = (newVersionOf(host, request) ?? request.packages) !== undefined;
-  const isCounted = !isNew && request.origin === 'source';
+  const isCounted =
+    requestedUpdate(request, host.version).kind === 'unnamed' && request.origin === 'source';
   const today = isCounted ? (repeatsAt(host, request.at)?.boots ?? 0) : 0;
   return { cause, boots: Math.max(forCause, today) };
 }
