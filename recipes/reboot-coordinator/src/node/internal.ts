@@ -10,7 +10,7 @@ export { pageUrl, readPage } from './balancer/stats-page.ts';
 export { parseCheck, runCheck } from './host/checks.ts';
 export { parseCondition } from './host/conditions.ts';
 export { idleTimerText } from './host/conflicting-updaters.ts';
-export { agentCheckOf } from './host/linux-host.ts';
+export { agentCheckOf } from './host/host-options.ts';
 export {
   applicationMachineId,
   type ImportedHolder,

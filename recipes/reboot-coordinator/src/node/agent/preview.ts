@@ -8,12 +8,9 @@ import type { HostFacts } from '../../policy/steps/registration.ts';
 import { servedAddress } from '../balancer/served-address.ts';
 import { disabledService } from '../host/agent-unit.ts';
 import { findConflictingUpdaters } from '../host/conflicting-updaters.ts';
-import {
-  agentCheckOf,
-  LinuxHost,
-  type LinuxHostOptions,
-  systemReboot,
-} from '../host/linux-host.ts';
+import { systemReboot } from '../host/hooks.ts';
+import { agentCheckOf, type LinuxHostOptions } from '../host/host-options.ts';
+import { LinuxHost } from '../host/linux-host.ts';
 import { runProgram } from '../host/shell-command.ts';
 import { askAll, autoSources, type Source } from '../host/sources.ts';
 import { whyNoTrials } from '../trial-boot/grub-settings.ts';

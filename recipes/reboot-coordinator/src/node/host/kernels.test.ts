@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { FakeRoot } from '../../../test/support/fake-root.ts';
-import { LinuxHost, type LinuxHostOptions } from './linux-host.ts';
+import type { LinuxHostOptions } from './host-options.ts';
+import { LinuxHost } from './linux-host.ts';
 
 const signal = new AbortController().signal;
 const [old, middle, newest] = ['6.1.0-9-amd64', '6.1.0-10-amd64', '6.1.0-11-amd64'] as const;

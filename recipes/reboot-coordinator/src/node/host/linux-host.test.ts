@@ -6,7 +6,8 @@ import { release } from 'node:os';
 import { test } from 'node:test';
 import { FakeRoot } from '../../../test/support/fake-root.ts';
 import { unknownVersion } from '../../agent/host.ts';
-import { LinuxHost, type LinuxHostOptions } from './linux-host.ts';
+import type { LinuxHostOptions } from './host-options.ts';
+import { LinuxHost } from './linux-host.ts';
 import { HostError } from './machine-id.ts';
 import { parseSource } from './sources.ts';
 

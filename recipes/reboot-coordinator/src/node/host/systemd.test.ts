@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { FakeRoot } from '../../../test/support/fake-root.ts';
-import { LinuxHost, type LinuxHostOptions } from './linux-host.ts';
+import type { LinuxHostOptions } from './host-options.ts';
+import { LinuxHost } from './linux-host.ts';
 
 const signal = new AbortController().signal;
 const facts = { id: 'a', group: 'web', grant: '1', reason: 'a kernel' };
