@@ -6,6 +6,7 @@ import { ForgottenError, revertComparison } from '@lockstep/editing/moves';
 import { type Context, printable, printableText, withClient } from '../framework/index.ts';
 import { apply } from './apply.ts';
 import { type ApplyOptions, revertOperands } from './apply-options.ts';
+import { isViolation } from './schema.ts';
 
 export interface RevertPoint {
   /** The revision or the time to return to. */
@@ -54,10 +55,6 @@ export async function revertKeys(
     }
     throw error;
   }
-}
-
-function isViolation(error: unknown): error is Error {
-  return error instanceof Error && 'code' in error && error.code === 'schema_violation';
 }
 
 /** Returns how to reset the schemas that have changed since the moment, together with their values; otherwise ''. */

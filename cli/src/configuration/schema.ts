@@ -111,7 +111,7 @@ lockstep schema delete flags/`,
 export const changeBothHint =
   'to change a schema and its values in one step: lockstep import FILE PREFIX --schema SCHEMA';
 
-export function isViolation(error: unknown): boolean {
+export function isViolation(error: unknown): error is Error {
   return error instanceof Error && 'code' in error && error.code === 'schema_violation';
 }
 

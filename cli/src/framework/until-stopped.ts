@@ -53,3 +53,10 @@ async function reportDisconnects({ io }: Context, client: Client): Promise<void>
     }
   }
 }
+
+export function untilAborted(signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    if (signal.aborted) resolve();
+    else signal.addEventListener('abort', () => resolve(), { once: true });
+  });
+}

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from '@lockstep/client';
 import {
   type Answer,
@@ -126,7 +127,7 @@ async function keepAlive(context: Context, id: string, once: boolean): Promise<A
       const ttl = await client.leases.keepAlive(id, { signal });
       await show(context, { json: { id, ttl }, text: `lease ${id} keepalived with TTL(${ttl})\n` });
       if (once) return exitCodes.ok;
-      await pause((ttl * 1_000) / 3, signal);
+      await sleep((ttl * 1_000) / 3, undefined, { signal });
     }
   };
   try {
@@ -142,20 +143,4 @@ async function keepAlive(context: Context, id: string, once: boolean): Promise<A
   } finally {
     release();
   }
-}
-
-function pause(ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const timer = setTimeout(done, ms);
-    const abort = (): void => {
-      clearTimeout(timer);
-      reject(signal.reason);
-    };
-    function done(): void {
-      signal.removeEventListener('abort', abort);
-      resolve();
-    }
-    if (signal.aborted) abort();
-    else signal.addEventListener('abort', abort, { once: true });
-  });
 }

@@ -17,6 +17,7 @@ import {
   warn,
   withClient,
 } from '../framework/index.ts';
+import { untilAborted } from '../framework/until-stopped.ts';
 import { onHangUp } from './hang-up.ts';
 import { GraceWindow } from './lock-times.ts';
 import { type HeldKind, LockedCommand, lockEnvironment } from './locked-command.ts';
@@ -232,13 +233,6 @@ async function release(
   }
   warn(io, `could not release the lock, so it will be freed when its lease expires: ${why}`);
   return exitCode;
-}
-
-function untilAborted(signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal.aborted) resolve();
-    else signal.addEventListener('abort', () => resolve(), { once: true });
-  });
 }
 
 export function reasonOf({ reason }: AbortSignal): string {

@@ -17,5 +17,7 @@ export { guardianArgument } from './guardian-argument.ts';
 export { isObject } from './is-object.ts';
 export { LinkedController, reasonBehind } from './linked-controller.ts';
 export { noLeaderProblem } from './no-leader-problem.ts';
+export { findOffsetChange } from './offset-change.ts';
+export { metricHeader, metricLabels, metricSample, metricValue } from './prometheus-text.ts';
 export { shellQuoted } from './shell-quoted.ts';
 export { describeUnhealthy, type UnhealthyReason, unhealthyReasons } from './unhealthy-reasons.ts';

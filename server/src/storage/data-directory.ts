@@ -1,4 +1,5 @@
 import { crc32c } from '../core/base/crc32c.ts';
+import { fieldsOf } from '../core/base/fields-of.ts';
 import type { Disk, Done } from '../ports.ts';
 import { asError, DataDirectoryError, IncompleteDataError } from './errors.ts';
 import { type StorageIdentity, storageFormat } from './identity.ts';
@@ -176,8 +177,4 @@ function isText(value: unknown): value is string {
 
 function isOrigin(value: unknown): value is ClusterOrigin | undefined {
   return value === undefined || value === 'restored' || value === 'recovered';
-}
-
-function fieldsOf(value: unknown): Record<string, unknown> {
-  return typeof value === 'object' && value !== null ? { ...value } : {};
 }

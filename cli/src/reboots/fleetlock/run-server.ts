@@ -19,6 +19,7 @@ import {
 } from '../../framework/index.ts';
 import { serveLiveness } from '../../framework/liveness.ts';
 import { onReload } from '../../framework/on-reload.ts';
+import { untilAborted } from '../../framework/until-stopped.ts';
 import { SystemdNotifications } from '../../systemd/notifications.ts';
 import { closeWithoutStore } from '../close-without-store.ts';
 import { deduplicateLog } from '../deduplicate-log.ts';
@@ -118,11 +119,4 @@ async function followHistory(context: Context, client: Client, signal: AbortSign
       await pause(client.clock, historyRetryMs, signal);
     }
   }
-}
-
-function untilAborted(signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal.aborted) resolve();
-    else signal.addEventListener('abort', () => resolve(), { once: true });
-  });
 }

@@ -1,4 +1,4 @@
-import { invalid, messageOf } from '@lockstep/client/internal';
+import { findOffsetChange, invalid, messageOf } from '@lockstep/client/internal';
 import { Cron, CronPattern } from 'croner';
 
 /**
@@ -150,15 +150,11 @@ class TimeZone {
   changeNear(ms: number): ClockChange {
     const last = this.#lastChange;
     if (last !== undefined && ms - dayMs < last.at && last.at <= ms + dayMs) return last;
-    let [early, late] = [Math.floor(ms - dayMs), Math.ceil(ms + dayMs)];
+    const [early, late] = [Math.floor(ms - dayMs), Math.ceil(ms + dayMs)];
     const [before, after] = [this.#offsetAt(early), this.#offsetAt(late)];
     if (before === after) return { before, after, at: ms };
-    while (late - early > 1) {
-      const middle = Math.floor((early + late) / 2);
-      if (this.#offsetAt(middle) === before) early = middle;
-      else late = middle;
-    }
-    this.#lastChange = { before, after, at: late };
+    const at = findOffsetChange((time) => this.#offsetAt(time), early, late);
+    this.#lastChange = { before, after, at };
     return this.#lastChange;
   }
 

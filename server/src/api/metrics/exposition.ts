@@ -1,3 +1,9 @@
+import {
+  metricHeader,
+  metricLabels,
+  metricSample,
+  metricValue,
+} from '@lockstep/client/internal/base';
 import type { HistogramReading } from '../../metrics/histogram.ts';
 import type { ApiReadings, GrpcReadings } from '../../metrics/readings.ts';
 import type { MemberReadings } from '../../service/service.ts';
@@ -25,7 +31,7 @@ export function formatMetrics(families: readonly MetricFamily[]): string {
   const lines: string[] = [];
   for (const { name, type, help, samples } of families) {
     if (samples.length === 0) continue;
-    lines.push(`# HELP ${name} ${escapeHelp(help)}`, `# TYPE ${name} ${type}`);
+    lines.push(metricHeader(name, type, help));
     for (const { labels = {}, value } of samples) {
       if (typeof value === 'number') lines.push(line(name, labels, value));
       else histogramLines(lines, { name, labels, reading: value });
@@ -42,30 +48,14 @@ function histogramLines(
   let count = 0;
   reading.counts.forEach((inBucket, at) => {
     count += inBucket;
-    const le = numberText(reading.bounds[at] ?? Number.POSITIVE_INFINITY);
+    const le = metricValue(reading.bounds[at] ?? Number.POSITIVE_INFINITY);
     lines.push(line(`${name}_bucket`, { ...labels, le }, count));
   });
   lines.push(line(`${name}_sum`, labels, reading.sum), line(`${name}_count`, labels, count));
 }
 
 function line(name: string, labels: Labels, value: number): string {
-  const pairs = Object.entries(labels).map(([label, text]) => `${label}="${escapeLabel(text)}"`);
-  const inBraces = pairs.length === 0 ? '' : `{${pairs.join(',')}}`;
-  return `${name}${inBraces} ${numberText(value)}`;
-}
-
-function numberText(value: number): string {
-  if (value === Number.POSITIVE_INFINITY) return '+Inf';
-  if (value === Number.NEGATIVE_INFINITY) return '-Inf';
-  return String(value);
-}
-
-function escapeHelp(text: string): string {
-  return text.replaceAll('\\', '\\\\').replaceAll('\n', '\\n');
-}
-
-function escapeLabel(text: string): string {
-  return escapeHelp(text).replaceAll('"', '\\"');
+  return metricSample(name, metricLabels(labels), value);
 }
 
 /** The readings for all metrics except the process metrics. */

@@ -5,6 +5,7 @@ import {
   type MemberInfo,
 } from '@lockstep/client/protocol';
 import { DecodeError } from '../../core/base/codec.ts';
+import { fieldsOf } from '../../core/base/fields-of.ts';
 
 export type ChangeRequest =
   /** A member added with `learner` remains a learner until an operator promotes it. */
@@ -30,7 +31,7 @@ export function encodeRequest(request: ChangeRequest): string {
 
 /** @throws DecodeError if the request has no valid format. */
 export function decodeRequest(text: string): ChangeRequest {
-  const { action, peerAddress = '', memberId = '', learner = false } = fieldsOf(text);
+  const { action, peerAddress = '', memberId = '', learner = false } = parseFields(text);
   if (typeof peerAddress !== 'string' || typeof memberId !== 'string') throw unknownChangeError();
   switch (action) {
     case 'add':
@@ -53,7 +54,7 @@ export function encodeOutcome(outcome: ChangeOutcome): string {
 
 /** @throws DecodeError if the outcome has no valid format. */
 export function decodeOutcome(text: string): ChangeOutcome {
-  const { ok, code, memberId, members } = fieldsOf(text);
+  const { ok, code, memberId, members } = parseFields(text);
   if (ok !== true) return { ok: false, code: isErrorCode(code) ? code : 'internal' };
   if (typeof memberId !== 'string' || !Array.isArray(members)) throw unknownChangeError();
   return { ok, memberId, members: members.map(infoFrom) };
@@ -61,7 +62,7 @@ export function decodeOutcome(text: string): ChangeOutcome {
 
 function infoFrom(value: unknown): MemberInfo {
   const { memberId, name, clientAddress, peerAddress, isLearner, promotes, replaces } =
-    recordOf(value);
+    fieldsOf(value);
   return {
     memberId: String(memberId),
     name: String(name),
@@ -73,16 +74,12 @@ function infoFrom(value: unknown): MemberInfo {
   };
 }
 
-function fieldsOf(text: string): Record<string, unknown> {
+function parseFields(text: string): Record<string, unknown> {
   try {
-    return recordOf(JSON.parse(text));
+    return fieldsOf(JSON.parse(text));
   } catch {
     throw unknownChangeError();
   }
-}
-
-function recordOf(value: unknown): Record<string, unknown> {
-  return typeof value === 'object' && value !== null ? { ...value } : {};
 }
 
 function unknownChangeError(): DecodeError {

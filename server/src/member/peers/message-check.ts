@@ -1,4 +1,5 @@
 import { DecodeError } from '../../core/base/codec.ts';
+import { fieldsOf } from '../../core/base/fields-of.ts';
 import { decodeCommand } from '../../core/commands/command-codec.ts';
 import { decodeChange } from '../../core/raft/membership.ts';
 import type { AppendRequest, Message } from '../../core/raft/message.ts';
@@ -106,10 +107,6 @@ function checkChange(payload: Uint8Array): void {
   } catch {
     throw new DecodeError('invalid membership entry');
   }
-}
-
-function fieldsOf(value: unknown): Record<string, unknown> {
-  return typeof value === 'object' && value !== null ? { ...value } : {};
 }
 
 function checkTerms(request: AppendRequest): void {

@@ -37,10 +37,6 @@ export class SegmentFiller {
     this.#onChange = onChange;
   }
 
-  get ready(): PreparedSegment | undefined {
-    return this.#ready;
-  }
-
   get failure(): Error | undefined {
     return this.#failure;
   }

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { isObject } from '@lockstep/client/internal';
 import type { MachineFacts } from '../../agent/host.ts';
-import { isObject } from '../../policy/records/fields.ts';
 import type { LinuxHostOptions } from './host-options.ts';
 import { readSmallFile, writeSmallFile } from './small-file.ts';
 

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import { isObject } from '../../policy/records/fields.ts';
+import { isObject } from '@lockstep/client/internal';
 
 export type ParseResult<Value> = { readonly value: Value } | { readonly refusal: FleetLockRefusal };
 

@@ -1,3 +1,4 @@
+import { metricHeader, metricLabels, metricSample } from '@lockstep/client/internal';
 import type { Fleet } from '../../policy/fleet.ts';
 import { doubtKinds, firstOf, type HostProblem } from '../../policy/host-problems.ts';
 import { type Incident, incidentsIn } from '../../policy/incidents.ts';
@@ -98,7 +99,7 @@ function hostsWith(
   isChosen: (one: HostProblem) => boolean,
 ): Sample[] {
   return found.map(({ group, ofHosts }) => [
-    `group="${escaped(group.name)}"`,
+    metricLabels({ group: group.name }),
     ofHosts.filter(isChosen).length,
   ]);
 }
@@ -111,7 +112,7 @@ function addFleetMetrics(
 ): void {
   const groups = found.map(({ group }) => group);
   const ofEach = (value: (group: (typeof groups)[number]) => number): Sample[] =>
-    groups.map((group) => [`group="${escaped(group.name)}"`, value(group)]);
+    groups.map((group) => [metricLabels({ group: group.name }), value(group)]);
   const counts = groups.map((group) => {
     const states = new Map<string, number>();
     let oldest = now;
@@ -126,7 +127,7 @@ function addFleetMetrics(
     'Hosts by group and state.',
     counts.flatMap(({ name, states }) =>
       hostStates.map(
-        (state): Sample => [`group="${escaped(name)}",state="${state}"`, states.get(state) ?? 0],
+        (state): Sample => [metricLabels({ group: name, state }), states.get(state) ?? 0],
       ),
     ),
   );
@@ -159,12 +160,12 @@ function addFleetMetrics(
   page.gauge(
     'waiting',
     'Hosts waiting for a slot.',
-    counts.map(({ name, states }) => [`group="${escaped(name)}"`, states.get('waiting') ?? 0]),
+    counts.map(({ name, states }) => [metricLabels({ group: name }), states.get('waiting') ?? 0]),
   );
   page.gauge(
     'oldest_waiting_seconds',
     'How long the longest-waiting host has been waiting; 0 if none are.',
-    counts.map(({ name, oldest }) => [`group="${escaped(name)}"`, (now - oldest) / 1000]),
+    counts.map(({ name, oldest }) => [metricLabels({ group: name }), (now - oldest) / 1000]),
   );
   page.gauge(
     'breaker_open',
@@ -199,7 +200,7 @@ function addUnpatchedMetrics(page: Page, found: readonly GroupDiagnosis[]): void
     'stands_still',
     'Whether the group has waiting hosts that cannot reboot until an operator intervenes.',
     found.map(({ group, ofGroup }) => [
-      `group="${escaped(group.name)}"`,
+      metricLabels({ group: group.name }),
       Number(firstOf(ofGroup, 'stands-still') !== undefined),
     ]),
   );
@@ -209,7 +210,7 @@ function addIncidents(page: Page, incidents: readonly Incident[]): void {
   // The metric exists, and sums to 0, even in a healthy fleet.
   const counts = new Map([['kind="version-stopped"', 0]]);
   for (const { kind, group } of incidents) {
-    const labels = `kind="${kind}"${group === undefined ? '' : `,group="${escaped(group)}"`}`;
+    const labels = metricLabels(group === undefined ? { kind } : { kind, group });
     counts.set(labels, (counts.get(labels) ?? 0) + 1);
   }
   const help =
@@ -230,13 +231,7 @@ class Page {
 
   #add(name: string, type: string, help: string, samples: readonly Sample[]): void {
     const whole = `lockstep_reboot_${name}`;
-    this.text += `# HELP ${whole} ${help}\n# TYPE ${whole} ${type}\n`;
-    for (const [labels, value] of samples) {
-      this.text += `${whole}${labels === '' ? '' : `{${labels}}`} ${value}\n`;
-    }
+    this.text += `${metricHeader(whole, type, help)}\n`;
+    for (const [labels, value] of samples) this.text += `${metricSample(whole, labels, value)}\n`;
   }
-}
-
-function escaped(label: string): string {
-  return label.replaceAll('\\', '\\\\').replaceAll('"', '\\"').replaceAll('\n', '\\n');
 }

@@ -1,3 +1,4 @@
+import { findOffsetChange } from '@lockstep/client/internal/base';
 import { PolicyError } from '../policy-error.ts';
 
 /** A local time, as the milliseconds since 1970 at which UTC has the same date and time. */
@@ -106,20 +107,8 @@ export class Zone {
     const matches = (offset: number): boolean => this.#offsetAt(time - offset) === offset;
     if (matches(before)) return [time - before, time - (matches(after) ? after : before)];
     if (matches(after)) return [time - after, time - after];
-    const change = this.#changeBetween(time - after, time - before);
+    const change = findOffsetChange((at) => this.#offsetAt(at), time - after, time - before);
     return [change, change];
-  }
-
-  /** Finds the offset change between two times with different offsets by binary search. */
-  #changeBetween(from: number, to: number): number {
-    const old = this.#offsetAt(from);
-    let [low, high] = [from, to];
-    while (high - low > 1) {
-      const middle = Math.floor((low + high) / 2);
-      if (this.#offsetAt(middle) === old) low = middle;
-      else high = middle;
-    }
-    return high;
   }
 
   /** Assumes that no zone changes its offset twice within one UTC day. */

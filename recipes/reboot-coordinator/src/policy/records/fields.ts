@@ -1,4 +1,5 @@
 /** Field validators, from which the validators for stored records are built. */
+import { isObject } from '@lockstep/client/internal/base';
 import { PolicyError } from '../policy-error.ts';
 
 export type Field<Value> = (value: unknown) => value is Value;
@@ -63,8 +64,4 @@ function invalidField(
   value: Readonly<Record<string, unknown>>,
 ): string | undefined {
   return Object.keys(fields).find((name) => !fields[name]?.(value[name]));
-}
-
-export function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

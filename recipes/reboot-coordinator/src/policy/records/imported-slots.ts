@@ -1,5 +1,5 @@
+import { isObject } from '@lockstep/client/internal/base';
 import { PolicyError } from '../policy-error.ts';
-import { isObject } from './fields.ts';
 import { groupPattern } from './keys.ts';
 
 export const otherCoordinators = ['locksmith', 'airlock'] as const;

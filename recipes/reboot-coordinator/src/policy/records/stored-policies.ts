@@ -1,11 +1,11 @@
 /** Parses group and fleet policies, using validators derived from the settings tables. */
+import { isObject } from '@lockstep/client/internal/base';
 import {
   count,
   duration,
   type Field,
   type Fields,
   flag,
-  isObject,
   optional,
   type Reader,
   reader,

@@ -2,6 +2,7 @@
  * Validates a fleet's records. The compiler requires a validator for every field of each record
  * type.
  */
+import { isObject } from '@lockstep/client/internal/base';
 import { PolicyError } from '../policy-error.ts';
 import {
   anyText,
@@ -10,7 +11,6 @@ import {
   type Field,
   type FieldsOf,
   flag,
-  isObject,
   listOf,
   oneOf,
   optional,
