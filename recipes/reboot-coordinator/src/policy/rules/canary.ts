@@ -4,13 +4,12 @@
  */
 
 import { healthyMsOf, passesOf } from '../canary-passes.ts';
-import { hasLeft } from '../departed-hosts.ts';
 import { availabilityOf, type FleetHost, isConnected, nameOf } from '../fleet-host.ts';
-import { downSentence } from '../host-text.ts';
 import { holdsSlot, requestOf } from '../records/phases.ts';
 import type { CanaryPass, HostRecord } from '../records/records.ts';
 import { policyDefaults } from '../records/settings.ts';
 import { passedUpdate, requestedUpdate, type Update } from '../records/update.ts';
+import { canaryDownReason, canaryWait, waitForCanary } from './canary-reasons.ts';
 import type { CanaryResult, HostContext } from './rule-context.ts';
 import { type Block, lastingReason } from './wait-reason.ts';
 
@@ -165,13 +164,6 @@ function testInProgress(
   return waitForCanary(next, 'the update');
 }
 
-function highest(numbers: readonly (number | undefined)[]): number {
-  return numbers.reduce<number>(
-    (most, one) => Math.max(most, one ?? most),
-    Number.NEGATIVE_INFINITY,
-  );
-}
-
 function separateCanaries(what: CanaryContext): FleetHost[] {
   return what.canary === what.group.name ? [] : othersIn(what, what.canary);
 }
@@ -187,24 +179,9 @@ function othersIn({ fleet, host }: CanaryContext, group: string): FleetHost[] {
   return hosts.filter(({ phase }) => !holdsSlot(phase) || Number(phase.slot.id) < own);
 }
 
-function canaryWait(message: string, until?: number): Block {
-  return { kind: 'canary', message, ...(until === undefined ? {} : { until }) };
-}
-
-/** If there is no canary yet, the requesting host becomes the canary. */
-function waitForCanary(first: FleetHost | undefined, update: string): Block | undefined {
-  if (first === undefined) return undefined;
-  const isLost = availabilityOf(first) === 'lost';
-  return isLost
-    ? canaryDownReason(first)
-    : canaryWait(`${nameOf(first)} is the canary for ${update}`);
-}
-
-function canaryDownReason(host: FleetHost): Block {
-  const { health, phase, record } = host;
-  const why = health.kind === 'unhealthy' && !holdsSlot(phase) ? ` (${health.why})` : '';
-  const message = `in group ${record.group}, canary ${downSentence([host])}${why}`;
-  // A host that has left is removed automatically.
-  if (hasLeft(host)) return { kind: 'canary', message };
-  return { ...lastingReason('canary', message), canary: record.id };
+function highest(numbers: readonly (number | undefined)[]): number {
+  return numbers.reduce<number>(
+    (most, one) => Math.max(most, one ?? most),
+    Number.NEGATIVE_INFINITY,
+  );
 }
