@@ -79,12 +79,14 @@ export const worlds: Readonly<Record<WorldName, (seed: number) => Promise<WorldR
   },
   updates: async (seed) => {
     const story = seed % 10 === 0 ? updates : rollouts;
-    const { violations, reached } = await story(seed, new Random(seed));
+    const { violations, reached } = await story(seed, new Random(seed), undefined, seed % 3 === 0);
     if (violations.length > 0) throw new Error(violations.join('\n'));
     return reached;
   },
   liveness: async (seed) => {
-    const { violations, reached } = await liveness(seed, new Random(seed));
+    const { violations, reached } = await liveness(seed, new Random(seed), {
+      isWholeFleet: seed % 3 === 0,
+    });
     if (violations.length > 0) throw new Error(violations.join('\n'));
     return reached;
   },

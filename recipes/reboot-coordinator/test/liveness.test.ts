@@ -22,3 +22,13 @@ for (const [seed, what] of [[1, 'never finishes a canary period under daily depl
     assert.ok(violations[0]?.startsWith(rules.arrives), violations.join('\n'));
   });
 }
+
+for (const seed of seedsToRun([3, 6])) {
+  test(`in a whole fleet, one host tests each kernel first (seed ${seed})`, async (t) => {
+    noUnhandledRejections(t);
+    assert.deepEqual(
+      (await liveness(seed, new Random(seed), { isWholeFleet: true })).violations,
+      [],
+    );
+  });
+}

@@ -2,6 +2,8 @@ import { DeniedError } from '@lockstep/client';
 import { whyMisleading } from '@lockstep/client/internal';
 import type { FleetPolicy, GroupPolicy, PolicyPreview } from '@lockstep/reboot-coordinator';
 import {
+  missingCanaryOf,
+  problemText,
   Schedule,
   shownPolicy,
   storedCalendar,
@@ -52,6 +54,8 @@ export async function changeGroup(
     if (preview !== undefined && preview.raises.length > 0) printUndoHint(io, policy, name);
     for (const warning of await statsPageWarnings(change.balancers)) warn(io, warning);
     warnOfRefusedChecks(io, change.checks);
+    const missing = missingCanaryOf(name, policy, [...(await operator.groups()).values()]);
+    if (missing !== undefined) warn(io, problemText(missing));
     warnIfNeverOpen(context, `group ${name}`, [await operator.fleetPolicy(), policy]);
     return exitCodes.ok;
   });

@@ -128,8 +128,10 @@ function groupLines(
   ];
   const lines = [`${colors.bold(printableText(group.name))}: ${parts.join(', ')}`];
   if (group.heldBack !== undefined) lines.push(colors.yellow(printableText(`  ${group.heldBack}`)));
-  const unseen = firstOf(group.problems, 'unseen-balancer');
-  if (unseen !== undefined) lines.push(printableText(`  ${problemText(unseen)}`));
+  const hints = group.problems?.filter(
+    ({ kind }) => kind === 'unseen-balancer' || kind === 'no-canary',
+  );
+  for (const hint of hints ?? []) lines.push(printableText(`  ${problemText(hint)}`));
   lines.push(...waitReasonLines(group.blocks, hosts, at, colors));
   lines.push(...alignColumns(holders.map((host) => holderCells(host, at))));
   const waiting = hosts.filter(({ state }) => state === 'waiting');

@@ -7,6 +7,7 @@ export { Fleet } from './fleet.ts';
 export { doubtKinds, firstOf, type HostProblem, problemText } from './host-problems.ts';
 export type { Incident, Symptom } from './incidents.ts';
 export type { FleetProblem, GroupProblem } from './problems.ts';
+export { missingCanaryOf } from './problems.ts';
 export {
   type GroupElsewhere,
   type OtherCoordinator,

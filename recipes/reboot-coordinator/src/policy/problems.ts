@@ -8,6 +8,7 @@ import { type FleetHost, nameOf } from './fleet-host.ts';
 import { type HostProblem, hostProblems, type Problem } from './host-problems.ts';
 import { describeHost } from './host-view.ts';
 import type { AliveRecord, DeliveryFailure } from './records/records.ts';
+import type { GroupPolicy } from './records/settings.ts';
 import type { Circumstances } from './rules/circumstances.ts';
 import { reasonsIn, type WaitReasons } from './rules/decision.ts';
 import { openBreaker } from './rules/group-rules.ts';
@@ -16,7 +17,7 @@ import { type BlockKind, waitSentence } from './rules/wait-reason.ts';
 import { type StallCause, stallCauseOf, standstillsOf } from './stalled-rollout.ts';
 
 export interface GroupProblem
-  extends Problem<'breaker-open' | 'stands-still' | 'undeclared' | 'unseen-balancer'>,
+  extends Problem<'breaker-open' | 'stands-still' | 'undeclared' | 'unseen-balancer' | 'no-canary'>,
     StallCause {
   /** The ID and name of the host that this problem has delayed the longest. */
   readonly host?: string | undefined;
@@ -59,6 +60,14 @@ export function groupProblems(
     ...standstills,
     undeclaredOf(group),
     unseenBalancerOf(group),
+    // FleetLock clients report no versions.
+    group.usage.agents === 0
+      ? undefined
+      : missingCanaryOf(
+          group.name,
+          group.policy,
+          Array.from(fleet.groups.values(), ({ policy }) => policy),
+        ),
   ].filter((one) => one !== undefined);
 }
 
@@ -82,6 +91,23 @@ function undeclaredOf({ name, title, policy, hosts }: FleetGroup): GroupProblem 
     why: `${title} is not declared`,
     cure: `to declare it, run: lockstep reboot groups set ${name} --limit 1`,
     needsPerson: true,
+  };
+}
+
+/** Warns about a group that neither has a canary nor is one, if other groups in the fleet do. */
+export function missingCanaryOf(
+  name: string,
+  policy: GroupPolicy | undefined,
+  all: readonly (GroupPolicy | undefined)[],
+): GroupProblem | undefined {
+  if (policy === undefined || policy.canary !== undefined) return undefined;
+  const canaries = all.flatMap((other) => other?.canary ?? []);
+  if (canaries.length === 0 || canaries.includes(name)) return undefined;
+  return {
+    kind: 'no-canary',
+    why: `group ${name} has no canary, so its hosts reboot into untested updates`,
+    cure: `to add one, run: lockstep reboot groups set ${name} --canary ${name} --canary-for 1h`,
+    needsPerson: false,
   };
 }
 

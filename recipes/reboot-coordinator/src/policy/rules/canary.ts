@@ -5,11 +5,13 @@
 
 import { healthyMsOf, passesOf } from '../canary-passes.ts';
 import { availabilityOf, type FleetHost, isConnected, nameOf } from '../fleet-host.ts';
+import { kernelsAmong } from '../records/packages.ts';
 import { holdsSlot, requestOf } from '../records/phases.ts';
 import type { CanaryPass, HostRecord } from '../records/records.ts';
 import { policyDefaults } from '../records/settings.ts';
-import { passedUpdate, requestedUpdate, type Update } from '../records/update.ts';
+import { kernelUpdate, passedUpdate, requestedUpdate, type Update } from '../records/update.ts';
 import { canaryDownReason, canaryWait, waitForCanary } from './canary-reasons.ts';
+import { firstCanaryWaitReason } from './first-canary.ts';
 import type { CanaryResult, HostContext } from './rule-context.ts';
 import { type Block, lastingReason } from './wait-reason.ts';
 
@@ -25,7 +27,8 @@ export function canaryWaitReason(given: HostContext): Block | undefined {
   if (canary === undefined || request === undefined) return undefined;
   const what = { ...given, canary, forMs };
   const { origin, at } = request;
-  const { kind, name, packages } = requestedUpdate(request, host.record.version);
+  const update = requestedUpdate(request, host.record.version);
+  const { kind, name, packages } = update;
   const cached = (key: string, find: () => CanaryResult): CanaryResult => {
     const result = canaryResults.get(key) ?? find();
     canaryResults.set(key, result);
@@ -34,7 +37,10 @@ export function canaryWaitReason(given: HostContext): Block | undefined {
   if (kind === 'packages') {
     const result = cached('packages', () => packageResult(what));
     if (packages.every((one) => result.packages?.has(one))) return undefined;
-    return result.block ?? headStart(what, at);
+    if (result.block !== undefined || canary !== group.name)
+      return result.block ?? headStart(what, at);
+    const find = (): CanaryResult => ({ block: firstCanaryWaitReason(what, update, forMs) });
+    return cached(`kernels ${kernelsAmong(packages)}`, find).block;
   }
   if (kind === 'kernel' && name !== undefined)
     return cached(`version ${name}`, () => ({ block: versionWaitReason(what, name) })).block;
@@ -92,9 +98,11 @@ function versionWaitReason(what: CanaryContext, target: string): Block | undefin
     return canaryWait(`canary group ${canary} is still testing ${target}`, now + forMs - healthyMs);
   const coming = hosts.filter(({ phase }) => requestOf(phase)?.target === target);
   if (canary === group.name)
-    return waitForCanary(
-      [...running, ...coming].find(({ phase }) => holdsSlot(phase)),
-      target,
+    return (
+      waitForCanary(
+        [...running, ...coming].find(({ phase }) => holdsSlot(phase)),
+        target,
+      ) ?? firstCanaryWaitReason(what, kernelUpdate(target), forMs)
     );
   const message = `no host in canary group ${canary} is running ${target} yet`;
   return coming.length > 0 ? canaryWait(message) : lastingReason('canary', message);

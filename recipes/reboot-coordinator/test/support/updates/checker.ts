@@ -1,3 +1,4 @@
+import { policy } from './first-steps.ts';
 import { type Server, updateOf } from './server.ts';
 import { Site } from './site.ts';
 
@@ -6,6 +7,7 @@ export const rules = {
   goesOn: 'a good update is not stopped by a repair, a short red or a scale-in',
   corrected: 'after a corrected update, all working hosts end on it with no command',
   ordered: 'a host with trial boots follows an order',
+  first: 'one host in the whole fleet tests a new kernel first',
   limit: 'never more hosts are down than the limit',
 } as const;
 
@@ -14,12 +16,15 @@ const knownAfterMs = 30_000;
 const lookEveryMs = 5_000;
 
 /**
- * Checks the rules above for one group with a limit of 1 that is its own canary. It sees the
+ * Checks the rules above for groups with a limit of 1 that are their own canaries. It sees the
  * machines and what people do, but no record and no message.
  */
 export class Checker extends Site {
   /** The updates that have shown themselves bad, and that nobody has resumed since. */
   readonly shown = new Set<string>();
+  /** The hosts that an operator has ever paused, which lets another group take over their test. */
+  readonly paused = new Set<string>();
+  readonly #bootedAt = new Map<string, number>();
   readonly #outSince = new Map<Server, number>();
 
   override shows(update: string): void {
@@ -34,13 +39,31 @@ export class Checker extends Site {
       if (this.shown.has(update))
         this.#breaks('stops', `${id} ${packages ? 'installs' : 'boots'} ${update}`);
     }
+    if (packages === undefined) for (const kernel of kernels) this.#checkFirst(server, kernel);
     // The reboot of a host that is down anyway takes no further host down.
     if (!server.works || !server.isReachable) return;
-    for (const other of this.servers.filter((one) => one !== server && !one.serves)) {
+    for (const other of this.servers.filter(
+      (one) => one !== server && one.group === server.group && !one.serves,
+    )) {
       const { now } = this.fleet.cluster;
       if (now - (this.#outSince.get(other) ?? now) >= knownAfterMs)
         this.#breaks('limit', `${id} goes down while ${other.id} is down`);
     }
+  }
+
+  #checkFirst({ id, group }: Server, kernel: string): void {
+    const { now } = this.fleet.cluster;
+    const bootedAt = this.#bootedAt.get(kernel) ?? now;
+    this.#bootedAt.set(kernel, bootedAt);
+    const first = this.servers.find(
+      (one) =>
+        one.group !== group &&
+        !this.paused.has(one.id) &&
+        (one.machine.running === kernel || one.isBooting(kernel)),
+    );
+    // Every host starts on v1.
+    if (first !== undefined && kernel !== 'v1' && now < bootedAt + policy.canaryForMs)
+      this.#breaks('first', `${id} boots ${kernel} while ${first.id} is testing it`);
   }
 
   /** Lets time pass until the condition holds, but at most `ms`. Returns whether it holds. */

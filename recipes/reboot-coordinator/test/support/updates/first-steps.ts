@@ -25,3 +25,11 @@ export async function joined(flags: readonly string[]): Promise<Setup> {
     hasTrials: host.trialBoot === true,
   };
 }
+
+/** The other groups of a whole fleet, with their sizes. */
+export const otherGroups = { lb: 2, workers: 1, db: 2 };
+
+/** What the manual's recipes declare: `groups set NAME --limit 1 --canary NAME --canary-for 1h`. */
+export function recipePolicy(name: string, canaryForMs = policy.canaryForMs) {
+  return { limit: { count: 1 }, canary: name, canaryForMs, overdueAfterMs: policy.overdueAfterMs };
+}

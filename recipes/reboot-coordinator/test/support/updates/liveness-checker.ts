@@ -17,6 +17,7 @@ export class LivenessChecker extends Site {
   /** Set if the hosts of other groups follow this one. Otherwise each group is its own canary. */
   canaryGroup: string | undefined;
   periodMs = 0;
+  isWholeFleet = false;
   /** The deadline of each package's newest good version, as `name=version`. */
   readonly #deadlines = new Map<string, number>();
   /** How long each server has served with each update. Removed servers still count. */
@@ -81,7 +82,14 @@ export class LivenessChecker extends Site {
     for (const update of packages?.map(updateOf) ?? kernels) {
       if (this.#failed.has(update)) this.breaks('blocked', `${id} gets ${update}`);
       if (group === this.canaryGroup) continue;
-      const isFirst = !this.servers.some((one) => one.updates.includes(update));
+      // Only a kernel is tested for the whole fleet.
+      const peers =
+        this.isWholeFleet && packages !== undefined
+          ? this.servers.filter((one) => one.group === group)
+          : this.servers;
+      const isFirst = !peers.some(
+        (one) => one.updates.includes(update) || (one !== server && one.isBooting(update)),
+      );
       const servedMs = Math.max(0, ...(this.#servedMs.get(update)?.values() ?? []));
       if (!isFirst && servedMs < this.periodMs - toleranceMs)
         this.breaks('tested', `${id} gets ${update}, which has served for ${servedMs} ms`);

@@ -3,7 +3,7 @@ import { skipTime } from '../../../../../test/support/skip-time.ts';
 import { clientOf, present, type Version } from '../../../../../test/support/versions.ts';
 import { brief, openFleet } from '../fleet.ts';
 import type { Chance } from '../storm-scene.ts';
-import { group, joined, policy } from './first-steps.ts';
+import { group, joined, otherGroups, policy, recipePolicy } from './first-steps.ts';
 import { LivenessChecker } from './liveness-checker.ts';
 import { type Defect, Server, type Setup, updateOf } from './server.ts';
 
@@ -18,6 +18,8 @@ export interface LivenessOptions {
   /** Of the agents, the coordinators and the operator's CLI. */
   readonly version?: Version;
   readonly weeks?: number;
+  /** Adds load balancers, a worker and a database to the web servers. */
+  readonly isWholeFleet?: boolean;
 }
 
 /**
@@ -27,7 +29,7 @@ export interface LivenessOptions {
 export async function liveness(
   seed: number,
   chance: Chance,
-  { version = present, weeks = 2 }: LivenessOptions = {},
+  { version = present, isWholeFleet = false, weeks = isWholeFleet ? 1 : 2 }: LivenessOptions = {},
 ): Promise<{ violations: readonly string[]; reached: Record<string, number> }> {
   const flags = ['--install=apt', '--trial-boot'].filter(() => chance.oneIn(2));
   const setUp = await joined(flags);
@@ -38,6 +40,7 @@ export async function liveness(
     const operator = new version.rebootCoordinator.Operator(client, { by: 'ann' });
     const story = new Routine(new LivenessChecker(fleet), chance, operator, setUp);
     for (const flag of flags) story.reach(flag);
+    story.checker.isWholeFleet = isWholeFleet;
     await story.run(weeks);
     return { violations: story.checker.violations, reached: story.reached };
   } finally {
@@ -91,7 +94,7 @@ class Routine {
   async #createFleet(): Promise<void> {
     const { checker } = this;
     checker.periodMs = this.#chance.pick([hourMs, 48 * hourMs]);
-    checker.canaryGroup = this.#chance.oneIn(3) ? 'early' : undefined;
+    checker.canaryGroup = this.#chance.oneIn(3) && !checker.isWholeFleet ? 'early' : undefined;
     this.reach(`a canary period of ${checker.periodMs / hourMs} h`);
     const { canaryGroup: canary = group, periodMs: canaryForMs } = checker;
     if (canary !== group) {
@@ -101,6 +104,11 @@ class Routine {
     }
     await checker.fleet.run(this.#operator.setGroup(group, { ...policy, canary, canaryForMs }));
     for (const name of [canary, group, group]) this.#add(name);
+    for (const [name, hosts] of checker.isWholeFleet ? Object.entries(otherGroups) : []) {
+      this.reach(`the group ${name}`);
+      await checker.fleet.run(this.#operator.setGroup(name, recipePolicy(name, canaryForMs)));
+      for (let count = 0; count < hosts; count++) this.#add(name);
+    }
     await this.#pass(minuteMs);
   }
 
@@ -117,7 +125,8 @@ class Routine {
 
   readonly #badWeeks: Record<string, () => unknown> = {
     'a bad kernel': () => this.#badUpdate('linux'),
-    'a bad package in a batch': () => this.#badUpdate(this.#setUp.installs ? 'nginx' : 'linux'),
+    'a bad package in a batch': () =>
+      this.#badUpdate(this.#setUp.installs && !this.checker.isWholeFleet ? 'nginx' : 'linux'),
     // A power failure looks like a crash, so it blocks a kernel that every host already runs.
     'a power failure after a kernel update': async () => {
       this.#release('linux');
@@ -169,8 +178,9 @@ class Routine {
 
   /** One canary period, which ends up to a day late here because time advances in steps. */
   get #testMs(): number {
-    const { periodMs } = this.checker;
-    return periodMs + Math.min(periodMs, dayMs) + hourMs;
+    const { periodMs, isWholeFleet } = this.checker;
+    // In a whole fleet, the first host's period is followed by each group's own.
+    return (isWholeFleet ? 2 : 1) * (periodMs + Math.min(periodMs, dayMs) + hourMs);
   }
 
   /** An update may have to wait for one canary period in progress, and then for its own. */

@@ -3,7 +3,7 @@ import { clientOf, present, type Version } from '../../../../../test/support/ver
 import { openFleet } from '../fleet.ts';
 import type { Chance } from '../storm-scene.ts';
 import { Checker } from './checker.ts';
-import { group, joined, policy } from './first-steps.ts';
+import { group, joined, otherGroups, policy, recipePolicy } from './first-steps.ts';
 import {
   type Defect,
   kernelDefects,
@@ -41,6 +41,7 @@ export async function rollouts(
   seed: number,
   chance: Chance,
   version: Version = present,
+  isWholeFleet = false,
 ): Promise<{ violations: readonly string[]; reached: Record<string, number> }> {
   const flags = ['--install=apt', '--trial-boot', '--decommission-on-stop'].filter(() =>
     chance.oneIn(2),
@@ -53,7 +54,7 @@ export async function rollouts(
     const operator = new version.rebootCoordinator.Operator(client, { by: 'ann' });
     const story = new Rollouts(new Checker(fleet), chance, operator, setUp);
     for (const flag of flags) story.reach(flag);
-    await story.run();
+    await story.run(isWholeFleet);
     return { violations: story.checker.violations, reached: story.reached };
   } finally {
     await fleet.close();
@@ -69,6 +70,7 @@ class Rollouts {
   readonly #repository = new Map<string, string>();
   #releases = 1;
   #hosts = 0;
+  #isWholeFleet = false;
 
   constructor(checker: Checker, chance: Chance, operator: Operator, setUp: Setup) {
     this.checker = checker;
@@ -77,18 +79,28 @@ class Rollouts {
     this.#setUp = setUp;
   }
 
-  async run(): Promise<void> {
+  async run(isWholeFleet: boolean): Promise<void> {
     const { checker } = this;
     await this.#command((operator) => operator.setGroup(group, policy));
     if (this.#chance.oneIn(4)) {
       this.reach('a check of the group');
       await this.#command((operator) => operator.setGroup(group, { checks: ['tcp:127.0.0.1:80'] }));
     }
-    for (let count = 0; count < size; count++) this.#add();
+    for (let count = 0; count < size; count++) this.#add(group);
+    if (isWholeFleet) await this.#addOtherGroups();
     await checker.watch(soakedMs);
     const [bad, good] = [() => this.#badUpdate(), () => this.#goodUpdate()];
     for (const round of this.#chance.pick([[bad], [bad], [bad], [good], [good], [good, bad]])) {
       if (checker.violations.length === 0) await round();
+    }
+  }
+
+  async #addOtherGroups(): Promise<void> {
+    this.reach('a whole fleet');
+    this.#isWholeFleet = true;
+    for (const [name, hosts] of Object.entries(otherGroups)) {
+      await this.#command((operator) => operator.setGroup(name, recipePolicy(name)));
+      for (let count = 0; count < hosts; count++) this.#add(name);
     }
   }
 
@@ -125,7 +137,8 @@ class Rollouts {
 
   async #badUpdate(): Promise<void> {
     const { checker } = this;
-    const name = this.#anyPackage();
+    // Each group tests packages independently, so a bad one may reach one host in each.
+    const name = this.#isWholeFleet ? 'linux' : this.#anyPackage();
     const defects = name === 'linux' ? [...kernelDefects, undefined] : packageDefects;
     const defect = this.#chance.pick([...defects, ...quietDefects, 'leaks memory'] as const);
     this.reach(`a ${name === 'linux' ? 'kernel' : 'package'} that ${defect ?? 'is slow'}`);
@@ -232,6 +245,7 @@ class Rollouts {
   }
 
   async #whilePaused({ id }: Server, work: () => Promise<void>): Promise<void> {
+    this.checker.paused.add(id);
     await this.#command((operator) => operator.pause({ host: id }, 'a repair'));
     await work();
     await this.#command((operator) => operator.resume({ host: id }));
@@ -241,7 +255,7 @@ class Rollouts {
   async #replace(server: Server, { id }: Update): Promise<void> {
     this.reach('a replaced host');
     await this.#terminate(server);
-    this.#add();
+    this.#add(server.group);
     // A host that has never passed its checks with the update keeps its slot, so it cannot leave.
     const hasSlot = this.checker.defects.get(id) !== 'leaks memory';
     if (!hasSlot || !this.#setUp.options.decommissionOnStop) return;
@@ -260,7 +274,7 @@ class Rollouts {
     fleet.machines.delete(server.id);
   }
 
-  #add(): void {
+  #add(group: string): void {
     const { checker } = this;
     const server = new Server(
       checker.fleet,

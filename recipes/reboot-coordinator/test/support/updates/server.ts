@@ -159,6 +159,11 @@ export class Server {
     return this.#untried ?? this.loader.kept;
   }
 
+  /** Whether the agent has taken the host down to boot this kernel. */
+  isBooting(kernel: string): boolean {
+    return !this.machine.isUp && this.isDrained && this.nextKernel === kernel;
+  }
+
   offer(name: string, version: string): void {
     this.offered.set(name, version);
     if (!this.setUp.installs && this.isReachable) this.#unpack(name, version);

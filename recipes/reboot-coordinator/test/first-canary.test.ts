@@ -1,0 +1,87 @@
+/** Groups that are their own canaries let one host test a new kernel for the whole fleet. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { startFleet } from './support/fleet.ts';
+
+const minuteMs = 60_000;
+
+/** Resolves when web-1 is back in service on v2. */
+async function start(t, minutes = { web: 10, lb: 10 }) {
+  const fleet = await startFleet(t, { heartbeatMs: 5_000 });
+  for (const [name, period] of Object.entries(minutes)) {
+    const canary = period && { canary: name, canaryForMs: period * minuteMs };
+    await fleet.group(name, { limit: { count: 1 }, ...canary });
+  }
+  const [[web], [lb]] = [fleet.addGroup('web', 1), fleet.addGroup('lb', 1)];
+  await fleet.pass(minuteMs);
+  web.habits.installed = 'v2';
+  await fleet.inState('web-1', 'done');
+  lb.habits.installed = 'v2';
+  return { fleet, web, lb };
+}
+
+for (const minutes of [
+  { web: 5, lb: 60 },
+  { web: 60, lb: 5 },
+]) {
+  test(`another group waits for the shorter period of ${JSON.stringify(minutes)}`, async (t) => {
+    const { fleet, lb } = await start(t, minutes);
+    await fleet.pass(4.5 * minuteMs);
+    assert.equal(
+      (await fleet.host('lb-1')).whyNot[0].message,
+      'web-1 in group web is testing v2 first',
+    );
+    await fleet.pass(1.5 * minuteMs);
+    assert.equal(lb.running, 'v2');
+  });
+}
+
+test('a group on a different kernel is not delayed', async (t) => {
+  const { fleet, lb } = await start(t);
+  lb.habits.installed = 'v2-cloud';
+  await fleet.pass(minuteMs);
+  assert.equal(lb.running, 'v2-cloud');
+});
+
+test('a host that is only waiting for the kernel is not testing it', async (t) => {
+  const { fleet, web, lb } = await start(t);
+  await fleet.run(fleet.operator.pause({ group: 'web' }, 'a sale'));
+  web.habits.installed = 'v3';
+  await fleet.inState('web-1', 'waiting');
+  lb.habits.installed = 'v3';
+  await fleet.pass(minuteMs);
+  assert.deepEqual([web.running, lb.running], ['v2', 'v3']);
+});
+
+for (const [what, act] of Object.entries({
+  paused: (operator) => operator.pause({ host: 'web-1' }, 'a repair'),
+  removed: (operator) => operator.decommission('web-1', 'scaled in'),
+})) {
+  test(`another group takes over once a first host that is down is ${what}`, async (t) => {
+    const { fleet, web, lb } = await start(t);
+    web.stopAgent();
+    await fleet.pass(12 * minuteMs);
+    assert.match((await fleet.host('lb-1')).whyNot[0].message, /canary web-1 is not responding/);
+    assert.equal((await fleet.status()).incidents.length, 1);
+    await fleet.run(act(fleet.operator));
+    await fleet.pass(minuteMs);
+    assert.equal(lb.running, 'v2');
+  });
+}
+
+test('a group without a canary is pointed out, but only in a fleet that has one', async (t) => {
+  const { fleet, lb } = await start(t, { web: 10, lb: 0 });
+  const warned = async () =>
+    (await fleet.status()).groups
+      .filter(({ problems }) => problems.some(({ kind }) => kind === 'no-canary'))
+      .map(({ name }) => name);
+  await fleet.pass(minuteMs);
+  assert.deepEqual(
+    [lb.running, await warned(), (await fleet.status()).incidents],
+    ['v2', ['lb'], []],
+  );
+  await fleet.group('web', { canary: 'lb' });
+  assert.deepEqual(await warned(), []);
+  await fleet.group('web', { canary: undefined });
+  assert.deepEqual(await warned(), []);
+});
