@@ -2,8 +2,10 @@
  * Rebooting the host that runs a group's only working HAProxy takes the site down, whichever group
  * that host is in.
  */
+
 import { lookup } from 'node:dns/promises';
 import type { Backend } from '../../agent/host.ts';
+import { balancerSetName } from '../../policy/rules/balancer-turns.ts';
 import { isLoopback } from './connections.ts';
 import type { HaproxyOptions } from './haproxy.ts';
 import { hostOfPage, portOfPage } from './stats-page.ts';
@@ -42,7 +44,7 @@ async function runsHere(page: string, network: Network): Promise<boolean> {
   return false;
 }
 
-/** Treats the load balancers of each group like a backend, if this host runs some but not all of them. */
+/** Treats the load balancers of each group like a backend, if this host runs any of them. */
 export async function otherBalancers(
   groups: readonly (readonly string[])[],
   network: Network,
@@ -53,15 +55,17 @@ export async function otherBalancers(
   const found = new Map<string, Backend>();
   for (const all of groups) {
     const pages = all.filter((page) => URL.canParse(page));
-    const name = `load balancers at ${pages
-      .map((page) => new URL(page).host)
-      .sort()
-      .join(', ')}`;
-    if (pages.length < 2 || found.has(name)) continue;
+    const name = balancerSetName(pages);
+    if (found.has(name)) continue;
     const isHere = await Promise.all(
       pages.map((page) => runsHere(page, network).catch(() => listens(page))),
     );
-    if (!isHere.includes(true) || !isHere.includes(false)) continue;
+    if (!isHere.includes(true)) continue;
+    // The only load balancer has no spare to wait for, but still takes turns with its servers.
+    if (!isHere.includes(false)) {
+      found.set(name, { name, spares: 0, isUsed: false });
+      continue;
+    }
     // A stats page may deny access to its own host.
     const works = await Promise.all(
       pages.map(

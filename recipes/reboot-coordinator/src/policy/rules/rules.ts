@@ -5,6 +5,7 @@
 
 import { ignoresWindows } from '../fleet-host.ts';
 import { lastServer } from './backends.ts';
+import { balancerTurn } from './balancer-turns.ts';
 import { canaryWaitReason } from './canary.ts';
 import * as group from './group-rules.ts';
 import * as host from './host-rules.ts';
@@ -75,6 +76,7 @@ const rules: {
     { stages: both, find: lastServer },
     { stages: both, find: canaryWaitReason },
     { stages: grant, find: host.lastOfGroup },
+    { stages: grant, find: balancerTurn },
   ],
   fleet: [
     { stages: both, find: group.unreadableRecords },

@@ -122,7 +122,6 @@ class Story {
     const [only] = balancers.size === 1 ? members.filter((host) => balancers.has(host)) : [];
     const outdated = () => members.filter(({ machine }) => machine?.running !== version);
     const records = () => [...fleet.monitor.recorded.hosts.values()];
-    const hasSteadyPages = !members.some((host) => balancers.has(host));
     const end = fleet.cluster.now + rolloutMsMax;
     this.checker.ordered.clear();
     while (outdated().length > 0 || records().some(({ grant }) => grant !== undefined)) {
@@ -130,7 +129,7 @@ class Story {
         return this.checker.breaks('finishes', brief(await fleet.status()));
       await fleet.pass(10_000);
       const reason = records().find(({ request }) => request?.gaveBack)?.request?.gaveBack;
-      if (reason !== undefined && isCalm && hasSteadyPages && !fleet.isMixed)
+      if (reason !== undefined && isCalm && !fleet.isMixed)
         return this.checker.breaks('ordinary', reason);
       const isOnlyLeft = only !== undefined && outdated().length === 1 && outdated()[0] === only;
       if (isOnlyLeft && !this.checker.ordered.has(only)) {
