@@ -38,6 +38,8 @@ function healthySince(host: FleetHost): number | undefined {
   const { record, phase } = host;
   const use = availabilityOf(host);
   if ((use !== 'up' && use !== 'asked') || isClockPaused(record)) return undefined;
+  // A FleetLock host has no checks, and stays up while it requests its next slot.
+  if (record.via !== 'agent' && record.updatedAt !== undefined) return record.updatedAt;
   if (record.running !== undefined && record.running.version === record.version)
     return record.running.since;
   // Agents of version 0.1.0 update `version` alone.
@@ -97,7 +99,7 @@ export function passesOf(fleet: FleetState, group: FleetGroup, now: number): Gro
   for (const pass of group.passes) if (!failures.some((one) => contradicts(one, pass))) offer(pass);
   let nextAt = Number.POSITIVE_INFINITY;
   for (const host of periods.length === 0 ? [] : group.hosts.values()) {
-    for (const pass of evidenceOf(host, now)) {
+    for (const pass of group.isJob(host) ? [] : evidenceOf(host, now)) {
       const count = reached(pass);
       if (count > 0) offer(pass);
       if (pass.updatedAt > 0)

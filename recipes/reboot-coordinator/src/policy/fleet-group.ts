@@ -127,6 +127,14 @@ export class FleetGroup {
     return queue;
   }
 
+  /**
+   * Returns whether a FleetLock client shares this group with agents. It is then presumably a job,
+   * such as a deploy, whose slots say nothing about any update.
+   */
+  isJob({ record }: FleetHost): boolean {
+    return record.via !== 'agent' && this.usage.agents > 0;
+  }
+
   get isBroken(): boolean {
     return this.breaker !== undefined;
   }
@@ -147,9 +155,11 @@ export class FleetGroup {
     const isHandled = version !== undefined && isHandledByBlock(this.canaryRole, version);
     if (!isHandled || this.policy?.breakAfter !== undefined) return true;
     // Blocking a version can't hold back a host that doesn't know its next version.
-    return [...this.hosts.values()].some(({ alive, record }) =>
-      alive === undefined ? record.via !== 'agent' : alive.knowsTarget !== true,
-    );
+    return [...this.hosts.values()]
+      .filter((host) => !this.isJob(host))
+      .some(({ alive, record }) =>
+        alive === undefined ? record.via !== 'agent' : alive.knowsTarget !== true,
+      );
   }
 
   /** This group's canary group, unless it is its own canary. */

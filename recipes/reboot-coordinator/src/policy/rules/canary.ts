@@ -45,7 +45,7 @@ export function canaryWaitReason(given: HostContext): Block | undefined {
   if (kind === 'kernel' && name !== undefined)
     return cached(`version ${name}`, () => ({ block: versionWaitReason(what, name) })).block;
   if (name === undefined && canary !== group.name) return unknownTarget(canary);
-  if (origin === 'operator' || host.ordered !== undefined) return undefined;
+  if (origin === 'operator' || host.ordered !== undefined || group.isJob(host)) return undefined;
   const { coversUntil = Number.NEGATIVE_INFINITY, block } = cached('unnamed', () =>
     unnamedResult(what),
   );
@@ -180,8 +180,9 @@ function separateCanaries(what: CanaryContext): FleetHost[] {
  * Returns a group's hosts. A host that is being rechecked doesn't wait for itself or for later
  * slots.
  */
-function othersIn({ fleet, host }: CanaryContext, group: string): FleetHost[] {
-  const hosts = [...(fleet.groups.get(group)?.hosts.values() ?? [])];
+function othersIn({ fleet, host }: CanaryContext, name: string): FleetHost[] {
+  const group = fleet.groups.get(name);
+  const hosts = [...(group?.hosts.values() ?? [])].filter((one) => !group?.isJob(one));
   if (!holdsSlot(host.phase)) return hosts;
   const own = Number(host.phase.slot.id);
   return hosts.filter(({ phase }) => !holdsSlot(phase) || Number(phase.slot.id) < own);

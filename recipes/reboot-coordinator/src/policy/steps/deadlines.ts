@@ -57,7 +57,10 @@ function expiryStepOf(fleet: Fleet, host: FleetHost, now: number): Step {
     step === 'verifying' && host.alive !== undefined && isOutOfRotation(host);
   // A slow installation may still succeed. An agent that cannot read its records cannot finish.
   const isExcused =
-    fleet.unreadable.size > 0 || host.phase.kind === 'installing' || waitsForBalancer;
+    fleet.unreadable.size > 0 ||
+    host.phase.kind === 'installing' ||
+    waitsForBalancer ||
+    fleet.group(late.group).isJob(host);
   const blames = isExcused ? 'nothing' : 'update';
   return markOverdue(late, step, { at: now, blames, isPaused: host.paused !== undefined });
 }
