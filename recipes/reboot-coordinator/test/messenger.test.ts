@@ -140,3 +140,65 @@ test('a host that stays unhealthy is reported after ten minutes, even if no host
     ['web-1 (web) may be unpatched: a check is failing: it answers 503; fix the host or the check'],
   );
 });
+
+async function startQuiet(t) {
+  const started = await startWeb(t);
+  await started.fleet.run(started.fleet.operator.setFleet({ notifyOn: 'incidents' }));
+  const kinds = () => [...new Map(started.heard.map(({ id, kind }) => [id, kind])).values()];
+  return { ...started, kinds };
+}
+
+test('with notifyOn incidents, a rollout sends nothing, even if a pause cancels a reboot', async (t) => {
+  const { fleet, machines, kinds } = await startQuiet(t);
+  const { drains } = machines[0].habits;
+  machines[0].habits.drains = () => fleet.operator.pause('fleet', 'a moment').then(drains);
+  for (const { habits } of machines) habits.installed = 'v2';
+  await fleet.until(({ hosts }) => hosts.some(({ request }) => request?.gaveBack));
+  await fleet.pass(minuteMs);
+  machines[0].habits.drains = drains;
+  await fleet.run(fleet.operator.resume('fleet'));
+  await fleet.until(({ hosts }) => hosts.every(({ state }) => state === 'done'));
+  await fleet.pass(minuteMs);
+  assert.deepEqual(kinds(), []);
+});
+
+test('an incident is resolved once, by whichever process is sending by then', async (t) => {
+  const { fleet, heard, machines, kinds } = await startQuiet(t);
+  Object.assign(machines[2].habits, { installed: 'v2', returns: false });
+  await fleet.pass(6 * minuteMs);
+  assert.deepEqual(kinds(), ['overdue']);
+  const sender = fleet.machines.get(heard[0].sender);
+  sender.killAgent();
+  sender.startAgent();
+  machines[2].boot();
+  await fleet.pass(4 * minuteMs);
+  assert.deepEqual(
+    heard.slice(1).map(({ id, text }) => [id, text]),
+    [[`${heard[0].id}/resolved`, 'web-3 (web) no longer needs attention']],
+  );
+});
+
+test('a failing drain is an incident until a retry succeeds', async (t) => {
+  const {
+    fleet,
+    machines: [{ habits }],
+    kinds,
+  } = await startQuiet(t);
+  const { drains } = habits;
+  Object.assign(habits, { installed: 'v2', drains: () => ({ isDone: false, why: 'no route' }) });
+  await fleet.pass(7 * minuteMs);
+  assert.deepEqual(kinds(), ['given back']);
+  habits.drains = drains;
+  await fleet.run(fleet.operator.now('web-1'));
+  await fleet.pass(3 * minuteMs);
+  assert.deepEqual(kinds(), ['given back', 'resolved']);
+});
+
+test('a store outage is resolved when the store is back', async (t) => {
+  const { fleet, kinds } = await startQuiet(t);
+  fleet.cluster.cutClients('all', 'refused');
+  await fleet.pass(6 * minuteMs);
+  fleet.cluster.restoreClients();
+  await fleet.pass(2 * minuteMs);
+  assert.deepEqual(kinds(), ['stands still', 'resolved']);
+});

@@ -22,6 +22,7 @@ const argumentNames: Readonly<Record<SettingKind, string>> = {
   checks: 'check',
   conditions: 'check',
   pages: 'url',
+  events: 'events',
   zone: 'zone',
   group: 'group',
   token: 'file',

@@ -85,6 +85,10 @@ const readers: Readonly<Record<SettingKind, Reader>> = {
     for (const one of given) orUsageError(() => pageUrl(one), flag);
     return [...new Set(given)];
   },
+  events: (given, flag) => {
+    if (given === 'all' || given === 'incidents') return given;
+    throw new UsageError(`${flag} is "${given}"; it must be all or incidents`);
+  },
   zone: asGiven,
   group: asGiven,
   token: (given, flag) => tokenHashIn(String(given), flag),

@@ -41,6 +41,7 @@ const sentences: Partial<Readonly<Record<HistoryKind, (version: string | undefin
   'id in use twice': () => 'shares its ID with another machine',
   'cannot tell': () => 'may be unpatched',
   'long wait': () => 'has been waiting too long to reboot',
+  resolved: () => 'no longer needs attention',
   confirmed: () => 'was reassigned to another machine',
 };
 
@@ -48,6 +49,8 @@ const sentences: Partial<Readonly<Record<HistoryKind, (version: string | undefin
 export function historySentence(entry: HistoryEntry): string {
   const { kind, host, name = host, group, version } = entry;
   if (kind === 'version blocked') return `the update to ${version} is blocked${reasonOf(entry)}`;
+  if (kind === 'resolved' && version !== undefined)
+    return `the update to ${version} no longer needs attention`;
   const ofGroup = group === undefined ? 'the fleet' : `group ${group}`;
   if (kind === 'stands still') return `${ofGroup} needs attention${reasonOf(entry)}`;
   const who = name === undefined ? ofGroup : `${name} (${group ?? 'no group'})`;

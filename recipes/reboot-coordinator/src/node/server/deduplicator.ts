@@ -9,6 +9,7 @@ const resolvingKinds: readonly HistoryKind[] = [
   'ordered',
   'decommissioned',
   'confirmed',
+  'resolved',
 ];
 
 /**
@@ -23,17 +24,16 @@ export class Deduplicator {
     return last !== undefined && entry.at - last.at < repeatAfterMs;
   }
 
-  /**
-   * Records a row. One that ends a reboot or a problem resets deduplication for its host, group or
-   * fleet.
-   */
+  /** Records a row that has been sent. */
   add(entry: HistoryEntry): void {
-    const { kind, host, group } = entry;
-    if (!resolvingKinds.includes(kind)) {
-      if (this.#sent.size >= entriesMax) this.#sent.clear();
-      this.#sent.set(keyOf(entry), entry);
-      return;
-    }
+    if (resolvingKinds.includes(entry.kind)) return this.resetAfter(entry);
+    if (this.#sent.size >= entriesMax) this.#sent.clear();
+    this.#sent.set(keyOf(entry), entry);
+  }
+
+  /** A row that ends a reboot or a problem resets deduplication for its host, group or fleet. */
+  resetAfter({ kind, host, group }: HistoryEntry): void {
+    if (!resolvingKinds.includes(kind)) return;
     for (const [name, sent] of this.#sent) {
       const isOther =
         host === undefined ? group !== undefined && sent.group !== group : sent.host !== host;

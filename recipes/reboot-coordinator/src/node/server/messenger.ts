@@ -84,6 +84,7 @@ export class Messenger {
         if (signal.aborted) return;
         await this.#updateSenders(senders);
         if (fault !== undefined) await this.#reportOutage(fault, signal);
+        else await this.#reportRecovery(signal);
         await pause(this.#client.clock, pollMs, signal);
       }
     } catch (error) {
@@ -173,6 +174,21 @@ export class Messenger {
         if (await webhook.tryOnce(message, signal)) this.#reported.set(webhook, contact);
       }),
     );
+  }
+
+  /** A webhook that gets only incidents has no routine messages to show that the store is back. */
+  async #reportRecovery(signal: AbortSignal): Promise<void> {
+    const { fleet } = this.#options;
+    for (const webhook of this.#webhooks.values()) {
+      const outage = this.#reported.get(webhook);
+      if (outage === undefined) continue;
+      await webhook.incidents.readPolicy(signal).catch(() => {});
+      const [at, reason] = [this.#client.clock.wall(), 'the store is available again'];
+      const entry = { kind: 'resolved', at, by: 'coordinator', reason } as const;
+      const message = notificationOf(fleet, `${fleet}.outage/${outage.term}/resolved`, entry);
+      if (!webhook.incidents.isEnabled || (await webhook.tryOnce(message, signal)))
+        this.#reported.delete(webhook);
+    }
   }
 
   #reportError(message: string): void {

@@ -5,10 +5,12 @@ import { durationText } from '../../policy/duration-text.ts';
 import type { FleetKeys } from '../../policy/records/keys.ts';
 import type { HistoryKind } from '../../policy/records/records.ts';
 import { FleetClock } from '../../store/fleet-clock.ts';
+import { recordText } from '../../store/fleet-feed.ts';
 import { entryIn, revisionIn } from '../../store/history.ts';
 import { webhookUrl } from '../../store/webhooks.ts';
 import { Deduplicator } from './deduplicator.ts';
 import { DeliveryRecord, hashOf } from './delivery-record.ts';
+import { IncidentFilter, resolutionCheckMs } from './incident-filter.ts';
 import type { NotificationCounts } from './metrics.ts';
 import { type Notification, notificationOf } from './notification.ts';
 import { httpPost, type Post, type PostFailure } from './webhook-post.ts';
@@ -55,6 +57,7 @@ export const webhookDefaults = {
 export class Webhook {
   /** The name of the election that chooses this URL's sender. */
   readonly election: string;
+  readonly incidents: IncidentFilter;
   readonly #url: URL;
   readonly #client: Client;
   readonly #keys: FleetKeys;
@@ -77,6 +80,7 @@ export class Webhook {
     this.#url = webhookUrl(url);
     this.#settings = settings;
     this.#startedAt = client.clock.now();
+    this.incidents = new IncidentFilter(client, settings.fleet);
     this.#hash = hashOf(this.#url);
     this.#record = new DeliveryRecord(client, keys, this.#url);
     this.election = `${settings.fleet}.notifier.${this.#hash}`;
@@ -137,6 +141,7 @@ export class Webhook {
       let cursor = await this.#cursor(signal);
       for (;;) {
         cursor = await this.#catchUp(cursor, signal);
+        await this.#resolveUntil(update, cursor, signal);
         await update;
         update = updates.next();
         update.catch(() => {});
@@ -148,11 +153,32 @@ export class Webhook {
     }
   }
 
+  /** Reports the resolution of open alerts until the history changes or none is left. */
+  async #resolveUntil(
+    update: Promise<unknown>,
+    cursor: number,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const updated = new AbortController();
+    const wake = (): void => updated.abort();
+    update.then(wake, wake);
+    while (this.incidents.open.length > 0 && !updated.signal.aborted) {
+      const { open } = this.incidents;
+      for await (const [id, entry] of this.incidents.resolutions(signal)) {
+        await this.#deliver(notificationOf(this.#settings.fleet, id, entry), signal);
+        this.#deduplicator.add(entry);
+      }
+      if (this.incidents.open !== open) await this.#saveCursor(cursor, signal);
+      await pause(this.#client.clock, resolutionCheckMs, updated.signal);
+    }
+  }
+
   /** Returns the cursor, and stores one for a new URL. */
   async #cursor(signal: AbortSignal): Promise<number> {
     const reply = await this.#client.range(this.#keys.notified(this.#hash), { signal });
     const [kv] = reply.kvs;
     const revision = kv === undefined ? undefined : revisionIn(kv);
+    if (kv !== undefined) this.incidents.restore(recordText(kv));
     if (revision !== undefined) return revision;
     const first =
       this.#settings.since ?? (await this.#revisionAtStart(reply.header.revision, signal));
@@ -186,7 +212,12 @@ export class Webhook {
   }
 
   async #saveCursor(revision: number, signal: AbortSignal): Promise<void> {
-    const value = JSON.stringify({ revision, to: this.#url.origin });
+    const { open } = this.incidents;
+    const value = JSON.stringify({
+      revision,
+      to: this.#url.origin,
+      ...(open.length > 0 && { open }),
+    });
     await this.#client.put(this.#keys.notified(this.#hash), value, { signal });
   }
 
@@ -205,6 +236,7 @@ export class Webhook {
         },
       );
       await this.#readLost(signal);
+      await this.incidents.readPolicy(signal);
       const end = kvs.at(-1)?.modRevision;
       if (end === undefined) return cursor;
       for (const [at, kv] of kvs.entries()) {
@@ -230,12 +262,17 @@ export class Webhook {
   async #send(kv: KeyValue, signal: AbortSignal): Promise<void> {
     const entry = entryIn(kv);
     if (entry === undefined || this.#deduplicator.isRepeated(entry)) return;
-    if (!this.#settings.kinds.includes(entry.kind)) {
-      this.#deduplicator.add(entry);
+    if (
+      !this.#settings.kinds.includes(entry.kind) ||
+      !(await this.incidents.accepts(entry, signal))
+    ) {
+      this.#deduplicator.resetAfter(entry);
       return;
     }
     const message = notificationOf(this.#settings.fleet, kv.key, entry);
-    if (await this.#deliver(message, signal)) this.#deduplicator.add(entry);
+    if (!(await this.#deliver(message, signal))) return;
+    this.#deduplicator.add(entry);
+    this.incidents.sent(kv.key, entry);
   }
 
   /** Sends a message that is not in the history. Needs no store. @returns false if it is worth another attempt. */

@@ -500,6 +500,8 @@ export const historyKinds = [
   'cannot tell',
   'long wait',
   'installing',
+  // Only sent to webhooks.
+  'resolved',
 ] as const;
 export type HistoryKind = (typeof historyKinds)[number];
 

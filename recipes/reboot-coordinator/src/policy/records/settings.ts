@@ -101,6 +101,8 @@ export interface FleetPolicy extends Calendar {
    * Checks that the coordinator runs before each grant and after each drain. All of them must pass.
    */
   readonly conditions?: readonly string[] | undefined;
+  /** `incidents` limits the webhooks to incidents and their resolution. Default `all`. Added in 1.5. */
+  readonly notifyOn?: 'all' | 'incidents' | undefined;
   readonly past?: PastLimits | undefined;
 }
 
@@ -181,6 +183,7 @@ interface SettingValues {
   readonly conditions: readonly string[];
   /** URLs, which may have a password. */
   readonly pages: readonly string[];
+  readonly events: 'all' | 'incidents';
   readonly zone: string;
   readonly group: string;
   /** The SHA-256 of a token, in hexadecimal. */
@@ -363,6 +366,11 @@ export const fleetRows = {
   },
   writeOff: writeOffRow,
   conditions: conditionsRow,
+  notifyOn: {
+    kind: 'events',
+    help: 'what webhooks receive: all, or incidents (what needs action, and its resolution)',
+    default: 'all',
+  },
 } as const satisfies RowsOf<FleetPolicy>;
 
 /** Returns the words of a setting's name: `gap`, `start within`, `windows`. */

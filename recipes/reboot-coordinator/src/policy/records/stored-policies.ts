@@ -45,6 +45,7 @@ const settingFields: Readonly<Record<SettingKind, Field<unknown>>> = {
   checks: texts,
   conditions: texts,
   pages: texts,
+  events: text,
   zone: text,
   group: text,
   token: text,
