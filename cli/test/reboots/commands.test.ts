@@ -207,12 +207,16 @@ describe('status', () => {
       /^web: 4 of 2 slots in use \(2 by hosts that are not up\), 6 hosts, open$/m,
       /^ {2}w2 is overdue, and w4 and w6 are not responding, so w4 and web-3 are waiting$/m,
       /^ {2}rebooting +web-1 +for 1 min +v1 +a new kernel$/m,
-      /^ {2}overdue \(rebooting\) +w2 +for 1 min +not back in time; reboot reason: a new kernel; check its console, and only if it cannot be recovered, run: lockstep reboot decommission w2$/m,
+      /^ {2}overdue \(rebooting\) +w2 +for 1 min +a new kernel; see above$/m,
+      /^ {2}needs action: w2 \(web\): not back in time; check its console, and only if it cannot be recovered, run: lockstep reboot decommission w2$/m,
       /^ {2}1\. +web-3 +waiting for 1 min: +see above$/m,
-      /^ {2}- +w4 +waiting for 1 min: +its agent is not connected; start the agent, or .* lockstep reboot decommission w4; see above$/m,
-      /^ {2}down +w6 +its agent is not responding; start the agent, or if the host is gone, run: lockstep reboot decommission w6$/m,
+      /^ {2}- +w4 +waiting for 1 min: +see above$/m,
+      /^ {2}needs action: w4 \(web\): .* lockstep reboot decommission w4$/m,
+      /^ {2}down +w6 +see above$/m,
+      /^ {2}needs action: w6 \(web\): its agent is not responding; start the agent, or if the host is gone, run: lockstep reboot decommission w6$/m,
       /^ {2}idle +w5$/m,
-      /^wbe: 0 of 0 slots in use, 1 host, not declared, needs attention\n {2}\S+ is waiting because group "wbe" is not declared; to declare it, run: lockstep reboot groups set wbe --limit 1$/m,
+      /^wbe: 0 of 0 slots in use, 1 host, not declared, needs attention$/m,
+      /^the fleet: .*\n {2}needs action: wbe: group "wbe" is not declared; to declare it, run: lockstep reboot groups set wbe --limit 1$/m,
     ]) {
       assert.match(shown, line);
     }

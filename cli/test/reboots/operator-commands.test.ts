@@ -132,7 +132,7 @@ describe('operator requests and history', () => {
     assertEnds(
       await member.at('reboot', 'now', 'twin'),
       1,
-      /2 hosts are named twin; specify one by ID \(t1, t2\)/,
+      /2 hosts are named twin; specify one by ID \(t1 is connected, t2 is connected\)/,
     );
   });
 

@@ -43,7 +43,7 @@ test('only hosts that wait for the reason of their group refer to it', () => {
   );
 });
 
-test('a host that failed, or that waits with a failing check, has the reason in its line', () => {
+test('a host that failed, or that waits with a failing check, has the reason stated once, at the top', () => {
   const host = { group: 'web', via: 'fleetlock', since: now };
   const failure = { at: now, reason: 'it runs v1 instead of v2' };
   const request = { at: now, reason: 'kernel', isAsking: true };
@@ -51,6 +51,16 @@ test('a host that failed, or that waits with a failing check, has the reason in 
     [keys.host('a')]: { ...host, id: 'a', state: 'failed', version: 'v1', failure },
     [keys.host('b')]: { ...host, id: 'b', state: 'waiting', request, unfit: 'nginx is down' },
   });
-  assert.ok(lines.includes('  failed  a  v1  it runs v1 instead of v2'), lines.join('\n'));
-  assert.ok(lines.some((line) => / b .*: +a check is failing: nginx is down;/.test(line)));
+  assert.deepEqual(lines.slice(1, 3), [
+    '  needs action: b (web): a check is failing: nginx is down; fix the host or the check',
+    '  needs action: a (web): it runs v1 instead of v2',
+  ]);
+  assert.doesNotMatch(lines.slice(3).join('\n'), /nginx is down|instead of v2/);
+});
+
+test('superseded blocks share one short line', () => {
+  const stop = { at: now, reason: '1 failure (a: a long story)' };
+  const block = { ...stop, by: 'coordinator', stop };
+  const lines = linesOf([], { [keys.versionPause('v2')]: block, [keys.versionPause('v3')]: block });
+  assert.deepEqual(lines.slice(1, 3), ['  blocked, but no host is waiting for: v2, v3', '']);
 });

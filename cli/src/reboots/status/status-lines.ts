@@ -29,6 +29,7 @@ import {
   showLimit,
 } from '@lockstep/reboot-coordinator/internal/policy';
 import { type Colors, pluralize, printableText } from '../../framework/index.ts';
+import { incidentLines, withoutRepeats } from './incident-lines.ts';
 
 export interface StatusView {
   readonly colors: Colors;
@@ -36,8 +37,17 @@ export interface StatusView {
   readonly shownMax: number;
 }
 
-export function statusLines(status: FleetStatus, view: StatusView): string[] {
+interface Page extends StatusView {
+  /** The lines that describe the incidents. They come first, and later lines refer to them. */
+  readonly lead: readonly string[];
+}
+
+export function statusLines(status: FleetStatus, options: StatusView): string[] {
   const byGroup = hostsByGroup(status);
+  const incidents = (status.incidents ?? [])
+    .filter(({ group }) => group === undefined || byGroup.has(group))
+    .slice(0, options.shownMax);
+  const view = { ...options, lead: incidents.flatMap((one) => incidentLines(one, status)) };
   return [
     ...fleetLines(status, view),
     ...status.groups.flatMap((group) => [
@@ -55,7 +65,7 @@ const countedProblems: readonly (readonly [HostProblem['kind'], words: string])[
   ['no-checks', 'with no checks'],
 ];
 
-function fleetLines(status: FleetStatus, { colors }: StatusView): string[] {
+function fleetLines(status: FleetStatus, { colors, lead }: Page): string[] {
   const {
     policy,
     hosts,
@@ -95,13 +105,17 @@ function fleetLines(status: FleetStatus, { colors }: StatusView): string[] {
     version !== undefined && !status.incidents?.some((one) => one.version === version);
   const inEffect = versionBlocks.filter((block) => !isDormant(block));
   const notes = [...undelivered, ...inEffect.map(({ message }) => message), ...warnings];
+  const dormant = versionBlocks.filter(isDormant).map(({ version }) => version);
   return [
     ...lines,
-    ...waitReasonLines(blocks, hosts, at, colors),
-    ...notes.map((note) => colors.yellow(printableText(`  ${note}`))),
-    ...versionBlocks
-      .filter(isDormant)
-      .map(({ message }) => printableText(`  no action needed: ${message}`)),
+    ...lead.map((line) => `  ${colors.red('needs action:')} ${printableText(line)}`),
+    ...waitReasonLines(blocks, hosts, at, { colors, lead }),
+    ...notes
+      .filter((note) => !lead.includes(note))
+      .map((note) => colors.yellow(printableText(`  ${note}`))),
+    ...(dormant.length === 0
+      ? []
+      : [printableText(`  blocked, but no host is waiting for: ${dormant.join(', ')}`)]),
   ];
 }
 
@@ -109,9 +123,9 @@ function groupLines(
   status: FleetStatus,
   group: GroupStatus,
   hosts: readonly HostStatus[],
-  view: StatusView,
+  view: Page,
 ): string[] {
-  const { colors, shownMax } = view;
+  const { colors, shownMax, lead } = view;
   const { at } = status;
   const holders = hosts.filter(({ grant }) => grant !== undefined);
   const notUp = group.taken > group.slots ? group.taken - holders.length : 0;
@@ -132,30 +146,15 @@ function groupLines(
     ({ kind }) => kind === 'unseen-balancer' || kind === 'no-canary',
   );
   for (const hint of hints ?? []) lines.push(printableText(`  ${problemText(hint)}`));
-  lines.push(...waitReasonLines(group.blocks, hosts, at, colors));
-  lines.push(...alignColumns(holders.map((host) => holderCells(host, at))));
+  lines.push(...waitReasonLines(group.blocks, hosts, at, view));
+  lines.push(...alignColumns(holders.map((host) => holderCells(host, at, lead))));
   const waiting = hosts.filter(({ state }) => state === 'waiting');
   if (waiting.length > 0 && group.blocks.some(({ kind }) => kind === 'window_closed')) {
     const name = printableText(group.name);
     lines.push(`  for an urgent update: lockstep reboot groups open ${name} --reason WHY`);
   }
   const shown = waiting.slice(0, shownMax);
-  const above = new Set(status.versionBlocks?.map(({ message }) => message));
-  lines.push(
-    ...alignColumns(
-      shown.map((host) => {
-        const own = ownReasons(status, host).filter(({ message }) => !above.has(message));
-        const reasons = own.map((block) => reasonText(block, at));
-        const unhealthy = firstOf(host.problems, 'red');
-        if (unhealthy !== undefined) reasons.unshift(unhealthy.why);
-        // A manual reboot does not wait for a window.
-        if ((host.whyNot ?? []).length > own.length) reasons.push('see above');
-        const place = host.position === undefined ? '-' : `${host.position}.`;
-        const since = roundedDuration(at - host.since);
-        return [place, hostName(host), `waiting for ${since}:`, reasons.join('; ')];
-      }),
-    ),
-  );
+  lines.push(...alignColumns(shown.map((host) => waitingCells(status, host, lead))));
   if (waiting.length > shown.length) {
     lines.push(`  and ${waiting.length - shown.length} more waiting: ${showMoreHint(group)}`);
   }
@@ -166,8 +165,8 @@ function groupLines(
   lines.push(
     ...alignColumns(
       shownDown.map((host) => {
-        const notes = [downText(host, at), cureText(host)].filter((text) => text !== '');
-        return ['down', hostName(host), notes.join('; ')];
+        const notes = [downText(host, at), cureText(host)];
+        return ['down', hostName(host), withoutRepeats(notes, linesAbout(host, lead))];
       }),
       colors.red,
     ),
@@ -208,7 +207,7 @@ function refusedLines(
 function idleLines(
   group: GroupStatus,
   hosts: readonly HostStatus[],
-  { shownMax }: StatusView,
+  { shownMax, lead }: Page,
 ): string[] {
   // These hosts do not reboot when they need to.
   const held = hosts.filter(
@@ -217,14 +216,16 @@ function idleLines(
   const isShort = hosts.length <= shownMax;
   const shown = isShort ? hosts : held.slice(0, shownMax);
   const rows = shown.map((host) => {
+    const [above, issue] = [linesAbout(host, lead), firstOf(host.problems, ...doubtKinds)];
+    const isStated = issue !== undefined && above.some((line) => line.includes(issue.why));
     const marks = marksOf(host).map(signText).join(', ');
     const notes = [
       firstOf(host.problems, 'failed')?.why,
       marks === '' ? undefined : `${marks}: lockstep reboot resume --host ${hostWord(host)}`,
-      unknownNeedText(host),
+      isStated ? issue?.why : unknownNeedText(host),
       noChecksText(host),
-    ].filter((text) => text !== undefined);
-    return [host.state, hostName(host), versionText(host), notes.join('; ')];
+    ];
+    return [host.state, hostName(host), versionText(host), withoutRepeats(notes, above)];
   });
   const rest = hosts.length - shown.length;
   const what = held.length > shown.length ? 'with no reboot request' : 'with no reboot needed';
@@ -240,24 +241,46 @@ function waitReasonLines(
   blocks: FleetStatus['blocks'],
   hosts: readonly HostStatus[],
   at: number,
-  { yellow }: Colors,
+  { colors, lead }: Pick<Page, 'colors' | 'lead'>,
 ): string[] {
-  return blocks.map((block) => yellow(printableText(`  ${blockText(block, hosts, at)}`)));
+  return blocks
+    .filter(({ message }) => !lead.some((line) => line.includes(message)))
+    .map((block) => colors.yellow(printableText(`  ${blockText(block, hosts, at)}`)));
 }
 
 function showMoreHint({ name }: GroupStatus): string {
   return `lockstep reboot status --group ${printableText(name)}`;
 }
 
-function holderCells(host: HostStatus, at: number): string[] {
+function linesAbout(host: HostStatus, lead: readonly string[]): string[] {
+  return lead.filter((line) => ` ${line}`.includes(` ${hostName(host)} `));
+}
+
+function holderCells(host: HostStatus, at: number, lead: readonly string[]): string[] {
   const since = `for ${roundedDuration(at - host.since)}`;
-  const notes = [
-    causeText(host),
-    delayText(host, at) ?? '',
-    cureText(host),
-    noChecksText(host) ?? '',
-  ].filter((text) => text !== '');
-  return [stateText(host), hostName(host), since, versionText(host), notes.join('; ')];
+  const cause = causeText({ ...host, failure: undefined });
+  const notes = [host.failure?.reason, delayText(host, at), cureText(host), noChecksText(host)];
+  const text = [cause, withoutRepeats(notes, linesAbout(host, lead))].filter(Boolean).join('; ');
+  return [stateText(host), hostName(host), since, versionText(host), text];
+}
+
+function waitingCells(status: FleetStatus, host: HostStatus, lead: readonly string[]): string[] {
+  const { at, versionBlocks = [] } = status;
+  const own = ownReasons(status, host);
+  const blocked = own.find(({ version }) => version !== undefined)?.version;
+  const above = [...lead, ...versionBlocks.map(({ message }) => message)];
+  const reasons = own.filter(({ message }) => !above.some((line) => line.includes(message)));
+  // Why the host itself is down belongs to its incident.
+  const hasIncident = lead.some((line) => line.startsWith(`${hostName(host)} (`));
+  const fresh = reasons.filter(({ kind }) => !hasIncident || (kind !== 'red' && kind !== 'absent'));
+  const notes = fresh.map((reason) => reasonText(reason, at));
+  const unhealthy = firstOf(host.problems, 'red');
+  if (unhealthy !== undefined && !hasIncident) notes.unshift(unhealthy.why);
+  if ((host.whyNot ?? []).length > fresh.length) notes.push('see above');
+  // Until the block ends, the other reasons make no difference.
+  const text = blocked === undefined ? [...new Set(notes)].join('; ') : `${blocked} is blocked`;
+  const place = host.position === undefined ? '-' : `${host.position}.`;
+  return [place, hostName(host), `waiting for ${roundedDuration(at - host.since)}:`, text];
 }
 
 /** Indents rows, and pads all columns except the last. */

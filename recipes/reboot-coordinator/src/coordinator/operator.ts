@@ -347,7 +347,9 @@ export class Operator {
     const [only] = named;
     if (only === undefined) throw unknownHost(host);
     if (named.length === 1) return only.record.id;
-    const ids = named.map(({ record }) => record.id).join(', ');
+    const ids = named
+      .map(({ record, alive }) => `${record.id} is ${alive ? 'connected' : 'disconnected'}`)
+      .join(', ');
     throw invalid(`${named.length} hosts are named ${host}; specify one by ID (${ids})`);
   }
 

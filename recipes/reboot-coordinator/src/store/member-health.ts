@@ -47,7 +47,7 @@ export async function memberFaultOf(
           return { name, applied: status.appliedIndex, fault };
         } catch (error) {
           call.signal?.throwIfAborted();
-          const advice = `start it, or if it is gone, run: lockstep member remove ${name}`;
+          const advice = `if "lockstep status" also shows it down, start it, or if it is gone, run: lockstep member remove ${name}`;
           return { fault: `member ${name} is not responding (${messageOf(error)}); ${advice}` };
         }
       }),

@@ -44,7 +44,7 @@ for (const [what, pages, answering, listens, expected] of [
   ['the other has stopped', [own, other], [own], true, { spares: 0, isUsed: true }],
   ['its own has stopped', [own, other], [], false, { spares: 0, isUsed: false }],
   ['its own page refuses it', [own, other], [other], true, { spares: 1, isUsed: true }],
-  ['both run on it', [own, '[fd00::1]'], [own], true, undefined],
+  ['both run on it', [own, '[fd00::1]'], [own], true, { spares: 0, isUsed: false }],
   ['neither runs on it', [other, '10.0.1.3'], [], true, undefined],
 ]) {
   test(`a host reports a pair of load balancers correctly if ${what}`, async (t) => {
@@ -55,7 +55,7 @@ for (const [what, pages, answering, listens, expected] of [
       read: async (url) => ({ kind: answering.map(page).includes(url) ? 'read' : 'unreadable' }),
     };
     const groups = [pages.map(page), pages.map(page).reverse()];
-    const name = `load balancers at ${own}:8404, ${other}:8404`;
+    const name = `load balancers at ${pages[0]}:8404, ${pages[1]}:8404`;
     const found = await otherBalancers(groups, network, t.signal);
     assert.deepEqual(found, expected ? [{ name, ...expected }] : []);
   });

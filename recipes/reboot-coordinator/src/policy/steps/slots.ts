@@ -4,7 +4,7 @@
  */
 
 import { PolicyError } from '../policy-error.ts';
-import { kernelsAmong } from '../records/packages.ts';
+import { kernelsAmong, packagesText } from '../records/packages.ts';
 import {
   type Drain,
   drainPhaseOf,
@@ -283,7 +283,14 @@ export function markDone(host: RegisteredHost, grant: string, at: number): Step 
   const next = { ...host, ...kernel, phase, updatedAt, installed: last, repeats };
   // An installation without a reboot keeps the running kernel's healthy time.
   const done = isInPlace ? withClockResumed(next, at) : withClockRestarted(next, at);
-  return { host: done, kind: 'done', releases: was.slot, endsManualReboot: host.via !== 'agent' };
+  const reason = packages?.length ? `installed ${packagesText(packages)}` : undefined;
+  return {
+    host: done,
+    kind: 'done',
+    reason,
+    releases: was.slot,
+    endsManualReboot: host.via !== 'agent',
+  };
 }
 
 export interface SlotFailure extends EventContext {
