@@ -91,7 +91,7 @@ test('the reboot help starts with the everyday commands and ends with the extras
   assert.deepEqual(
     [sections[0], sections.at(-1)],
     [
-      ['Common commands:', ['init', 'join', 'status', 'pause', 'resume', 'now']],
+      ['Common commands:', ['init', 'join', 'status', 'run', 'pause', 'resume', 'now']],
       [extrasHeading, ['agent-role', 'fleetlock', 'import']],
     ],
   );

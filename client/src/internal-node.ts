@@ -6,6 +6,7 @@ export * from './runtime/process-group-node.ts';
 export {
   killedMsMax,
   type ListedProcess,
+  livingProcess,
   livingProcesses,
   sendSignal,
   untilGone,

@@ -13,6 +13,7 @@ export const worldNames = [
   'updates',
   'liveness',
   'backends',
+  'deploys',
   'disks',
   'mistakes',
   'gateway',

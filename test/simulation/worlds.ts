@@ -12,6 +12,7 @@ import { badDays } from '../../recipes/reboot-coordinator/test/support/applicati
 import { backends } from '../../recipes/reboot-coordinator/test/support/backends/backends.ts';
 import { storm } from '../../recipes/reboot-coordinator/test/support/fleet-storm.ts';
 import { months } from '../../recipes/reboot-coordinator/test/support/months/months.ts';
+import { deploys } from '../../recipes/reboot-coordinator/test/support/runs/deploys.ts';
 import { liveness } from '../../recipes/reboot-coordinator/test/support/updates/liveness.ts';
 import { rollouts } from '../../recipes/reboot-coordinator/test/support/updates/rollouts.ts';
 import { updates } from '../../recipes/reboot-coordinator/test/support/updates/updates.ts';
@@ -87,6 +88,11 @@ export const worlds: Readonly<Record<WorldName, (seed: number) => Promise<WorldR
     const { violations, reached } = await liveness(seed, new Random(seed), {
       isWholeFleet: seed % 3 === 0,
     });
+    if (violations.length > 0) throw new Error(violations.join('\n'));
+    return reached;
+  },
+  deploys: async (seed) => {
+    const { violations, reached } = await deploys(seed, new Random(seed));
     if (violations.length > 0) throw new Error(violations.join('\n'));
     return reached;
   },

@@ -13,6 +13,12 @@ export function operandsOf(command: Command): Operands {
   return splitCommand(command.args, rawArgsOf(command));
 }
 
+/** Returns the command after "--" if no operand precedes it. @throws UsageError if it is empty. */
+export function childCommandOf(command: Command): readonly string[] | undefined {
+  const isAfterDashes = rawArgsOf(command).at(-command.args.length - 1) === '--';
+  return isAfterDashes ? checkCommand(command.args) : undefined;
+}
+
 /**
  * Splits arguments into operands and the command after "--". Commander removes the first "--" from `operands`, so it is
  * looked up in `line`, the arguments as typed. If "--" comes before the first operand, it only allows operands that begin

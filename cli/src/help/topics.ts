@@ -34,7 +34,8 @@ the signal number if a signal interrupted the command or the wait. Without a com
   127  The command was not found.
 
 They still exit with 1 for invalid arguments. "reboot fleetlock lock" exits with 0 once it holds the
-reboot slot, and with 121 if no slot became free within --wait.
+reboot slot, and with 121 if no slot became free within --wait. "reboot run" uses the codes of
+"lock", but 122 means that the command succeeded and the host was not verified afterward.
 `,
   environment: () => `Environment variables:
 

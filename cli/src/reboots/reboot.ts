@@ -7,6 +7,7 @@ import { history } from './history.ts';
 import { importCommand } from './import.ts';
 import { operatorCommands } from './operator-commands.ts';
 import { fleet, groups } from './policies/policies.ts';
+import { run } from './run/run.ts';
 import { setupCommands } from './setup/setup.ts';
 import { statusCommands } from './status/status.ts';
 
@@ -22,7 +23,7 @@ export const reboot = group({
     'Set up:': setupCommands,
     'Set policies:': [groups, fleet],
     'Inspect:': [...statusCommands, history],
-    'Intervene:': operatorCommands,
+    'Intervene:': [run, ...operatorCommands],
     'Run agents and servers:': [agent, agentRole, endTrialBoots, serve, fleetlock, importCommand],
   },
 });

@@ -44,7 +44,8 @@ export async function ownProcess(): Promise<ListedProcess | undefined> {
   return own?.pid === process.pid ? own : undefined;
 }
 
-async function livingProcess(name: string): Promise<ListedProcess | undefined> {
+/** @param name a process ID, or `self`. */
+export async function livingProcess(name: string): Promise<ListedProcess | undefined> {
   const stat = await readProcFile(name, 'stat');
   // Format: pid (name) state parent group session ... The name may contain parentheses and spaces.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');

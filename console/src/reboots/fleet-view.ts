@@ -4,6 +4,7 @@ import {
   hostSigns,
   marksOf,
   orderText,
+  runText,
   signsOf,
   signText,
   withoutCure,
@@ -249,6 +250,8 @@ function cell(host: HostStatus, { tabbed, fleet: { chosen }, picture }: GridCont
     isTabbed,
     isChosen,
     hiddenProblemOf(host),
+    host.grant?.isRunning,
+    runText(host),
   ];
   return guard(
     seen,
@@ -276,8 +279,9 @@ function hiddenProblemOf({ grant, problems, unfitCause }: HostStatus): string | 
 
 function markLines(host: HostStatus): TemplateResult | typeof nothing {
   const [found, hiddenProblem] = [marksOf(host), hiddenProblemOf(host)];
-  if (found.length === 0 && hiddenProblem === undefined) return nothing;
+  const run = host.grant?.isRunning ? 'running a command' : runText(host) && 'for a run';
+  if (found.length === 0 && (hiddenProblem ?? run) === undefined) return nothing;
   const line = (mark: HostSign, text = signText(mark)) => html`
     <span class="mark ${mark}">${signIcon(mark)}${text}</span>`;
-  return html`<span class="marks">${found.map((mark) => line(mark))}${hiddenProblem && line('failed', hiddenProblem)}</span>`;
+  return html`<span class="marks">${found.map((mark) => line(mark))}${hiddenProblem && line('failed', hiddenProblem)}${run && line('draining', run)}</span>`;
 }

@@ -8,6 +8,7 @@ import {
   isDown,
   marksOf,
   orderText,
+  runText,
   signText,
   unknownNeedText,
   withoutCure,
@@ -155,15 +156,17 @@ function facts(console: Console, host: HostStatus): readonly (TemplateResult | t
       ? nothing
       : html`<dt>${name}</dt><dd>${console.shownText(value)}</dd>`;
   const moment = (time: number | undefined) => (time === undefined ? undefined : momentText(time));
+  const run = runText(host);
   return [
-    fact('Reboot reason', request?.reason),
+    fact('Run', run),
+    fact('Reboot reason', (run === undefined ? request : request?.run?.deferred)?.reason),
     fact('Patch status', host.unknownNeed?.why),
     fact('Requested', moment(request?.at)),
     fact('Position', position === undefined ? undefined : `${countText(position)} in its group`),
     fact('Grant', grant?.id),
     fact('Granted', moment(grant?.at)),
     fact('Start by', moment(grant?.startBy)),
-    fact('Reboot by', moment(grant?.rebootBy)),
+    fact('Reboot by', run === undefined ? moment(grant?.rebootBy) : undefined),
     fact('Overdue while', host.overdueIn),
     fact(
       'Last failure',

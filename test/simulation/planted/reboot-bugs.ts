@@ -112,4 +112,26 @@ export const rebootBugs: readonly PlantedBug[] = [
     world: 'liveness',
     seeds: 40,
   },
+  {
+    name: 'first-canary-ignores-slots',
+    edits: [
+      {
+        file: `${policy}/rules/first-canary.ts`,
+        find: '(isEarlier || isApproved(phase))',
+        replace: 'false',
+      },
+    ],
+    effect: 'The canaries of several groups boot a new kernel at the same time.',
+    world: 'updates',
+    seeds: 40,
+  },
+  {
+    name: 'waiting-run-ignores-failure',
+    edits: [
+      { file: `${policy}/steps/runs.ts`, find: '{ error, failedAt: at }', replace: '{ error }' },
+    ],
+    effect: 'A deploy whose command has failed continues on the other hosts.',
+    world: 'deploys',
+    seeds: 40,
+  },
 ];

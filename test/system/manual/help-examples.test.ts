@@ -30,7 +30,13 @@ const longRunning: readonly (readonly [line: RegExp, startedOutput: RegExp])[] =
 ];
 
 /** These would change the services, the store or the boot loader of the machine. Their tests give them a folder. */
-const changeTheMachine = ['member init', 'member invite', 'member join', 'reboot end-trial-boots'];
+const changeTheMachine = [
+  'member init',
+  'member invite',
+  'member join',
+  'reboot end-trial-boots',
+  'reboot run',
+];
 
 const stoppedMember = [
   'lockstep snapshot save member.snap --force',

@@ -2,6 +2,7 @@ import { type Client, InvalidError, LockstepError, pause } from '@lockstep/clien
 import { invalid, LinkedController } from '@lockstep/client/internal';
 import { FleetKeys } from '../policy/records/keys.ts';
 import { holdsSlot, type RegisteredHost, slotOf } from '../policy/records/phases.ts';
+import { withoutRun } from '../policy/records/stored-host.ts';
 import { recordRefusal } from '../policy/steps/duplicate-ids.ts';
 import { markStillDrained, markUndrained } from '../policy/steps/health.ts';
 import { type HostFacts, recordAgentStop, registerHost } from '../policy/steps/registration.ts';
@@ -14,9 +15,11 @@ import { HealthMonitor } from './health-monitor.ts';
 import type { MachineFacts } from './host.ts';
 import { claimIdentity, type Identity } from './identity.ts';
 import { clearFulfilledRequest, manualRebootOf } from './manual-reboot.ts';
+import { nextAgentStep } from './next-step.ts';
 import { type AgentOptions, type AgentSettings, agentSettings } from './options.ts';
 import { OwnRecord } from './own-record.ts';
 import { RetryPause } from './retry-pause.ts';
+import { RunDispatcher } from './run-dispatcher.ts';
 import { runStep } from './steps.ts';
 import { StoreOutage } from './store-outage.ts';
 import { undrainWhenReady } from './undrain.ts';
@@ -41,6 +44,7 @@ export class Agent {
   readonly #retryPause = new RetryPause();
   readonly #updatePoller = new UpdatePoller();
   readonly #outage: StoreOutage;
+  readonly #runs: RunDispatcher;
   #machine: MachineFacts = {};
   /** Whether the host has reported a change since its sources were last polled. */
   #isPollDue = false;
@@ -56,6 +60,7 @@ export class Agent {
     this.#clock = new FleetClock(client);
     this.#outage = new StoreOutage(this.#settings, client.clock);
     this.#store = new FleetStore(client, new FleetKeys(options.fleet), this.#clock);
+    this.#runs = new RunDispatcher(this.#settings, this.#store);
   }
 
   /**
@@ -69,6 +74,7 @@ export class Agent {
     this.#isRunning = true;
     const finished = new LinkedController(signal);
     const syncing = this.#clock.keep(finished.signal);
+    const serving = this.#runs.serve(finished.signal);
     const instance = `${this.#clock.now()}-${Math.floor(this.#client.clock.random() * 1e9)}`;
     let recordedStop: Promise<void> | undefined;
     // Until the host has registered, keep what the previous run recorded about its shutdown.
@@ -96,7 +102,7 @@ export class Agent {
     } finally {
       finished.abort();
       await recordedStop;
-      await syncing;
+      await Promise.all([syncing, serving]);
       this.#isRunning = false;
     }
   }
@@ -152,6 +158,7 @@ export class Agent {
         if (!this.#isPollDue) record.wake();
         this.#isPollDue = true;
       };
+      this.#runs.context = { ...context, findMember: () => this.#findMember(until) };
       await host.watchNeed(onChange, over.signal);
       await record.follow(async () => {
         while (!until.aborted && !isLeaving) await this.#step(context);
@@ -160,6 +167,7 @@ export class Agent {
       if (identity.lost.aborted && !isLeaving) this.#report('session lost; opening a new one');
     } finally {
       over.abort();
+      this.#runs.context = undefined;
       if (signal.aborted)
         await this.#recordShutdown(identity, record.latest).catch((error) =>
           this.#report(String(error)),
@@ -226,19 +234,23 @@ export class Agent {
     };
   }
 
-  async #findMember(signal: AbortSignal): Promise<void> {
+  async #findMember(signal: AbortSignal): Promise<string | undefined> {
     const { member, findMember } = this.#settings;
     this.#member = member ?? (await findMember?.(signal));
+    return this.#member;
   }
 
   async #step(context: AgentContext): Promise<void> {
     const own = await context.record.read();
     const { phase } = own;
-    this.#retryPause.follow(phase);
+    this.#retryPause.follow(withoutRun(phase));
+    this.#runs.follow(own);
     if (context.abilities.askedBy !== undefined) await policyOf(own, context).catch(ignoreInvalid);
-    await (holdsSlot(phase)
-      ? runStep({ ...own, phase }, context)
-      : this.#runWithoutSlot(own, context));
+    if (!holdsSlot(phase)) return this.#runWithoutSlot(own, context);
+    if (nextAgentStep(phase, context) !== 'verify') return runStep({ ...own, phase }, context);
+    await this.#runs.untilHotfix(context.until, (until) =>
+      runStep({ ...own, phase }, { ...context, until }),
+    );
   }
 
   /** Keeps the request and the health of a host without a slot up to date, until the next poll. */

@@ -1,5 +1,6 @@
 import {
   type HealthFailure,
+  isRun,
   type RegisteredHost,
   requestOf,
   type SlotHolder,
@@ -91,14 +92,16 @@ export async function checkHealth(
 
 export function hookFactsOf({ id, group, phase }: RegisteredHost): HookFacts {
   const { reason = '', packages } = requestOf(phase) ?? {};
-  return { id, group, grant: slotOf(phase)?.id ?? '', reason, ...(packages && { packages }) };
+  const slot = slotOf(phase);
+  const run = (isRun(phase) || slot?.isRunning) && { isRun: true };
+  return { id, group, grant: slot?.id ?? '', reason, ...(packages && { packages }), ...run };
 }
 
 /** Writes a step, unless the host no longer holds this slot. */
 export async function changeInSlot(
   grant: string,
   { record, store }: AgentContext,
-  make: (now: RegisteredHost, at: number) => Step,
+  make: (now: RegisteredHost, at: number) => Step | undefined,
 ): Promise<void> {
   await record.change((now) =>
     slotOf(now.phase)?.id === grant ? make(now, store.clock.now()) : undefined,

@@ -3,10 +3,11 @@
 import { compare } from '@lockstep/client';
 import { LinkedController } from '@lockstep/client/internal';
 import { durationText } from '../policy/duration-text.ts';
-import { type RegisteredHost, type SlotHolder, slotOf } from '../policy/records/phases.ts';
+import { isRun, type RegisteredHost, type SlotHolder, slotOf } from '../policy/records/phases.ts';
 import type { Order, Verdict } from '../policy/records/records.ts';
 import { manualReason } from '../policy/records/stored-host.ts';
 import { expireUnusedSlot } from '../policy/steps/deadlines.ts';
+import { withdrawRun } from '../policy/steps/runs.ts';
 import {
   markDrained,
   markDraining,
@@ -24,6 +25,7 @@ import { type GiveUpReason, giveUp, yieldSlot } from './give-up.ts';
 import type { HookResult, OnWait } from './host.ts';
 import { pendingUpdates } from './installation.ts';
 import { manualRebootOf, whyRequestCanceled } from './manual-reboot.ts';
+import { startRun, whyRunCanceled } from './run-command.ts';
 import { obstacleFor, recordPatchIssue } from './update-poller.ts';
 
 /**
@@ -38,22 +40,17 @@ type Objection = Pick<Verdict, 'whyNot' | 'suspects'>;
  * phase.
  */
 export async function begin(own: SlotHolder, context: AgentContext): Promise<void> {
-  const { record, store, settings, until } = context;
+  const { store, settings, until } = context;
   const { id: grant, startBy } = own.phase.slot;
   // The coordinator also expires unused slots, unless its clock is wrong.
   if (store.clock.now() > startBy) {
     await advance(own, context, expireUnusedSlot);
     return;
   }
-  // An installation may have begun since the last poll. Most of them end before the slot expires.
-  const obstacle = await obstacleFor(own, context);
-  if (until.aborted) return;
-  if (obstacle !== undefined || own.unknownNeed !== undefined)
-    await recordPatchIssue(obstacle, context);
-  if (obstacle !== undefined) {
-    await record.nextChange(settings.checkEveryMs);
-    return;
-  }
+  if (isRun(own.phase)) {
+    if ((await whyRunCanceled(own, context)) !== undefined)
+      return void (await advance(own, context, withdrawRun));
+  } else if (await waitForObstacle(own, context)) return;
   const services = await settings.host.services(until);
   const { report, fault, shortage } = await checkBeforeDrain(own, context);
   if (until.aborted) return;
@@ -79,6 +76,19 @@ export async function begin(own: SlotHolder, context: AgentContext): Promise<voi
       report,
     ),
   );
+}
+
+/**
+ * Waits briefly and returns true if the host can't reboot yet. An installation may have begun since
+ * the last poll, and most of them end before the slot expires.
+ */
+async function waitForObstacle(own: SlotHolder, context: AgentContext): Promise<boolean> {
+  const obstacle = await obstacleFor(own, context);
+  if (context.until.aborted) return true;
+  if (obstacle !== undefined || own.unknownNeed !== undefined)
+    await recordPatchIssue(obstacle, context);
+  if (obstacle !== undefined) await context.record.nextChange(context.settings.checkEveryMs);
+  return obstacle !== undefined;
 }
 
 /** A manual reboot doesn't install updates. */
@@ -199,6 +209,7 @@ async function hasFailingCheck(own: SlotHolder, context: AgentContext): Promise<
  * or a blocked version has ruled that out since the recheck. Rejects if the store is unreachable.
  */
 async function startIfAllowed(own: SlotHolder, context: AgentContext): Promise<boolean> {
+  if (isRun(own.phase)) return startRun(own, context);
   const { keys } = context.store;
   const { request, slot } = own.phase;
   const notPaused = keys.stops(own.group, own.id).map((key) => compare.missing(key));
@@ -232,7 +243,7 @@ async function requestRecheck(own: SlotHolder, context: AgentContext): Promise<O
   const installs = own.phase.request.packages !== undefined;
   const { packages } = installs ? await pendingUpdates(context, true) : {};
   if (packages?.length === 0) return { whyNot: 'there are no longer any pending updates' };
-  const next = installs ? { packages } : await settings.host.nextVersion(until);
+  const next = installs || isRun(own.phase) ? { packages } : await settings.host.nextVersion(until);
   const end = { at: store.clock.now(), isRed, ...next };
   await advance(own, context, (host) => markDrained(host, grant, end));
   const timeoutAt = clock.now() + recheckMsMax;
@@ -247,6 +258,13 @@ async function requestRecheck(own: SlotHolder, context: AgentContext): Promise<O
 
 /** Returns any reason not to reboot that the agent can find without the coordinator. */
 async function localObjection(own: SlotHolder, context: AgentContext): Promise<string | undefined> {
+  if (isRun(own.phase)) return whyRunCanceled(own, context);
+  // A reboot would kill the waiting caller, so the host would miss its deploy.
+  if (
+    own.phase.request.packages === undefined &&
+    (await context.settings.host.runs.list()).length > 0
+  )
+    return 'a run is waiting on this host';
   return (
     (await whyRequestCanceled(own, context)) ??
     (await obstacleFor(own, context))?.why ??

@@ -46,13 +46,16 @@ export async function giveUp(
     return;
   }
   settings.onEvent(cause === 'overdue' ? reason : `returning the slot: ${reason}`);
+  // Someone is waiting for a run, so it fails instead of retrying later.
+  if (request.run !== undefined && cause !== 'objection')
+    await settings.host.runs.reply(request.run.id, { kind: 'rejected', why: reason });
   const fault = await undrainAndCheck(own, cause, context);
   if (until.aborted) return;
   const order = await manualRebootOf(own.id, context);
   // An objection already keeps the host waiting, so only a recurring one needs a retry pause.
   const skipsPause =
     cause === 'objection' && (request.gaveBack === undefined || fault !== undefined);
-  const pauseMs = skipsPause ? 0 : retryPause.next(order?.at);
+  const pauseMs = skipsPause || request.run !== undefined ? 0 : retryPause.next(order?.at);
   if (fault !== undefined || cause === 'overdue') {
     const why = cause === 'overdue' ? reason : `${reason}; then ${fault}`;
     const isInService = fault === undefined;
@@ -61,7 +64,7 @@ export async function giveUp(
     );
     return;
   }
-  if (cause === 'fault') settings.onEvent(`retrying in ${durationText(pauseMs)}`);
+  if (cause === 'fault' && pauseMs > 0) settings.onEvent(`retrying in ${durationText(pauseMs)}`);
   const at = nowAfter(order, context);
   const back = { grant, at, reason, notBefore: at + pauseMs, isAsking: true, suspects };
   await advance(own, context, (host) => {

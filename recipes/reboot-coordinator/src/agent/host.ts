@@ -4,6 +4,7 @@ import {
   reasonOrDefault,
 } from '../policy/records/records.ts';
 import { HostRefusedError } from '../store/errors.ts';
+import { type LocalRuns, noRuns } from './local-runs.ts';
 
 /** Whether a host needs a reboot. `unknown` never triggers one. */
 export type Need =
@@ -104,6 +105,8 @@ export interface HookFacts {
   readonly group: string;
   readonly grant: string;
   readonly reason: string;
+  /** Set when draining for `lockstep reboot run`, which doesn't reboot the host. */
+  readonly isRun?: boolean | undefined;
   /** Set when draining for an installation. If a reboot follows, the host is drained again. */
   readonly packages?: readonly string[] | undefined;
 }
@@ -208,6 +211,8 @@ export interface TrialBoot {
 export interface Host {
   readonly installer?: Installer | undefined;
   readonly trialBoot?: TrialBoot | undefined;
+  /** The callers of `lockstep reboot run` on this host. Added in 1.5. */
+  readonly runs?: LocalRuns | undefined;
   /** Returns an ID that changes on every boot. */
   bootId(): Promise<string>;
   /** Without this method, any new boot ID is taken as proof that the host has rebooted. */
@@ -325,6 +330,10 @@ export class CompleteHost implements Host {
 
   get installer(): Installer | undefined {
     return this.#host.installer;
+  }
+
+  get runs(): LocalRuns {
+    return this.#host.runs ?? noRuns;
   }
 
   get trialBoot(): TrialBoot | undefined {

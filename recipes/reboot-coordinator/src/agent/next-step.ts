@@ -5,6 +5,7 @@ export type AgentStep =
   | 'begin'
   | 'drain'
   | 'install'
+  | 'awaitCommand'
   | 'reboot'
   | 'awaitShutdown'
   | 'verify'
@@ -22,6 +23,7 @@ export function nextAgentStep(phase: SlotPhase, { bootId, mayFallBack }: LocalFa
   // A host may also reboot too early, for example in a power failure.
   const inSameBoot = (step: AgentStep): AgentStep =>
     bootId === phase.slot.bootId ? step : 'verify';
+  if (phase.slot.isRunning === true) return 'awaitCommand';
   switch (phase.kind) {
     case 'granted':
       return inSameBoot('begin');

@@ -8,6 +8,7 @@ import { fallBackStep, mayFallBack } from './fall-back.ts';
 import { install } from './installation.ts';
 import { type AgentStep, nextAgentStep } from './next-step.ts';
 import { awaitShutdown, reboot } from './reboot.ts';
+import { awaitCommand } from './run-command.ts';
 import { Verification } from './verification.ts';
 
 /** `own` is the host as it was when the step began. */
@@ -17,6 +18,7 @@ const steps: Readonly<Record<AgentStep, StepFunction>> = {
   begin,
   drain,
   install,
+  awaitCommand,
   reboot,
   awaitShutdown,
   verify: (own, context) => new Verification(context, own).run(),

@@ -1,6 +1,7 @@
 import type { Clock } from '@lockstep/client';
 import { policyDefaults } from '../policy/records/settings.ts';
 import { fallBack } from './fall-back.ts';
+import { isCommandRunning } from './local-runs.ts';
 import type { AgentSettings } from './options.ts';
 
 /** Brings a host back into service while the agent cannot reach the store. The host keeps its slot. */
@@ -22,7 +23,7 @@ export class StoreOutage {
   async act(signal: AbortSignal): Promise<void> {
     const { host, id, group, verifyWithinMs, onEvent } = this.#settings;
     this.#since ??= this.#clock.now();
-    if (await host.installer?.isRunning()) return;
+    if ((await host.installer?.isRunning()) || (await isCommandRunning(host.runs))) return;
     const facts = { id, group, grant: (await host.machine()).lastReboot?.grant ?? '', reason: '' };
     // The new kernel may be the reason why the store cannot be reached.
     if (this.#clock.now() > this.#since + verifyWithinMs && (await host.trialBoot?.isOnTrial()))

@@ -8,6 +8,7 @@ import {
 import { recordUpdateCheck } from '../policy/steps/health.ts';
 import { type AgentContext, hookFactsOf } from './context.ts';
 import { HealthThrottle } from './health-throttle.ts';
+import { isCommandRunning } from './local-runs.ts';
 
 /**
  * `notReady`: the host itself is at fault. `refused`: the cause may lie elsewhere, such as an
@@ -25,6 +26,8 @@ export async function undrainWhenReady(
   const { settings, until, store } = context;
   const { host, verifyWithinMs, checkEveryMs, onEvent } = settings;
   const { clock } = store.client;
+  while (!until.aborted && (await isCommandRunning(host.runs)))
+    await pause(clock, checkEveryMs, until);
   const timeoutAt = clock.now() + verifyWithinMs;
   // Without a slot, this part of the record holds the health monitor's results, so leave it alone.
   const show = (found: HealthFailure | undefined): Promise<unknown> =>

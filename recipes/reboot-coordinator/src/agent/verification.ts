@@ -5,6 +5,7 @@ import {
   type HealthFailure,
   healthFailureOf,
   isPastReboot,
+  isRun,
   type RegisteredHost,
   type SlotHolder,
   slotOf,
@@ -14,6 +15,12 @@ import { type GroupPolicy, policyDefaults } from '../policy/records/settings.ts'
 import { recordCheck, recordUpdateCheck, withSoakState } from '../policy/steps/health.ts';
 import { withClockRestarted, withVersion } from '../policy/steps/healthy-time.ts';
 import { setPatchIssue, unanswered } from '../policy/steps/patch-issues.ts';
+import {
+  hasUnverifiedRun,
+  markRunDone,
+  markRunFailed,
+  withRunResult,
+} from '../policy/steps/runs.ts';
 import {
   markDone,
   markFailed,
@@ -28,6 +35,7 @@ import {
   changeInSlot,
   checkHealth,
   checksOf,
+  hookFactsOf,
   isUnderRepair,
   keepKernel,
   newBootOf,
@@ -42,19 +50,25 @@ import { undrainWhenReady } from './undrain.ts';
 const retryMsMax = 30_000;
 
 /**
- * Verifies a host after a reboot or an installation, and releases the slot once all checks have
- * passed for the soak period. Restarting the agent restarts the soak period.
+ * Verifies a host after a reboot, an installation or a run, and releases the slot once all checks
+ * have passed for the soak period. Restarting the agent restarts the soak period.
  */
 export class Verification {
   readonly #context: AgentContext;
   /** The host as it was when the verification began. */
   readonly #own: SlotHolder;
   readonly #grant: string;
+  /** Whether a failure would be that of a run, which is never blamed on an update. */
+  readonly #isOfRun: boolean;
+  /** Whether the host has already failed, and no command has tried to fix it since. */
+  readonly #hasFailed: boolean;
 
   constructor(context: AgentContext, own: SlotHolder) {
     this.#context = context;
     this.#own = own;
     this.#grant = own.phase.slot.id;
+    this.#isOfRun = isRun(own.phase) || hasUnverifiedRun(own);
+    this.#hasFailed = own.phase.kind === 'broken' && !hasUnverifiedRun(own);
   }
 
   async run(): Promise<void> {
@@ -65,7 +79,10 @@ export class Verification {
       await this.#change((now, at) => markVerifying(now, { ...boot, at }));
       settings.onEvent(`rebooted into ${version}; running checks`);
     }
+    if (this.#isOfRun && this.#hasFailed && (await this.#hasFailingCheck()))
+      return this.#stayDrained();
     if (!(await this.#tryUndrain()) || !(await this.#awaitHealthy())) return;
+    if (isRun(own.phase)) return this.#finishRun();
     const { slot } = own.phase;
     if (bootId === slot.bootId && slot.installed === undefined) return this.#requeue();
     await keepKernel(this.#context);
@@ -92,14 +109,29 @@ export class Verification {
     settings.onEvent('back in service; slot released');
   }
 
+  async #finishRun(): Promise<void> {
+    await this.#change((now, at) => markRunDone(this.#asHealthy(now), this.#grant, at));
+    this.#context.settings.onEvent('back in service; slot released');
+  }
+
+  /** Keeps traffic away from a host that a run has broken, until its checks pass again. */
+  async #stayDrained(): Promise<void> {
+    const { settings, store, until } = this.#context;
+    const { host, onEvent, checkEveryMs } = settings;
+    if ((await host.machine()).isDrained !== true) {
+      const result = await host.drain(hookFactsOf(this.#own), until);
+      if (!result.isDone) onEvent(`draining failed: ${result.why}`);
+    }
+    await pause(store.client.clock, checkEveryMs, until);
+  }
+
   /**
    * Undrains the host, retrying on failure. If that takes too long, the host is marked as failed.
    */
   async #tryUndrain(): Promise<boolean> {
     const { settings, until, store } = this.#context;
     const { clock } = store.client;
-    const isBroken = this.#own.phase.kind === 'broken';
-    const timeoutAt = clock.now() + (isBroken ? 0 : settings.verifyWithinMs);
+    const timeoutAt = clock.now() + (this.#hasFailed ? 0 : settings.verifyWithinMs);
     for (let attempt = 0; ; attempt++) {
       const undrained = await undrainWhenReady(this.#own, this.#context);
       if (until.aborted) return false;
@@ -161,7 +193,7 @@ export class Verification {
     let checkedAt = clock.now();
     let failingMs = 0;
     let healthySince: number | undefined;
-    let isFailed = own.phase.kind === 'broken';
+    let isFailed = this.#hasFailed;
     const throttle = new HealthThrottle(healthFailureOf((record.latest ?? own).health), clock);
     for (;;) {
       // Read the policy each time, so that an operator can correct a wrong check in the meantime.
@@ -176,12 +208,15 @@ export class Verification {
       }
       healthySince = found === undefined ? (healthySince ?? now) : undefined;
       if (healthySince !== undefined && now - healthySince >= soakMs) return true;
-      if (found?.cause === 'check') {
+      if (found?.cause === 'check' && this.#isOfRun && isFailed) return false;
+      // The caller of a run needs an answer even if only the load balancer keeps the host out.
+      if (found?.cause === 'check' || (found?.cause === 'balancer' && this.#isOfRun && !isFailed)) {
         failingMs += now - checkedAt;
         if (failingMs > settings.verifyWithinMs) {
           if (await this.#tryFallBack(found.why)) return false;
           if (!isFailed)
             await this.#fail({ reason: found.why, isInService: false, blames: 'update' });
+          if (this.#isOfRun) return false;
           isFailed = true;
         }
       }
@@ -211,7 +246,7 @@ export class Verification {
   /** Starts a fallback if the host is failing on a trial boot, unless an operator has paused it. */
   async #tryFallBack(why: string): Promise<boolean> {
     const { settings } = this.#context;
-    if (!(await mayFallBack(this.#context))) return false;
+    if (this.#isOfRun || !(await mayFallBack(this.#context))) return false;
     const reason = `${why}; falling back to ${this.#own.phase.slot.version}`;
     settings.onEvent(`failed: ${reason}`);
     await this.#change((now, at) =>
@@ -221,8 +256,10 @@ export class Verification {
   }
 
   async #fail(what: Omit<SlotFailure, 'grant' | 'at'>): Promise<void> {
-    if (this.#own.phase.kind === 'broken' && !what.isInService) return;
+    if (this.#hasFailed && !what.isInService) return;
     this.#context.settings.onEvent(`failed: ${what.reason}`);
+    if (this.#isOfRun && !what.isInService)
+      return this.#change((now, at) => markRunFailed(now, this.#grant, what.reason, at));
     const isPaused = await isUnderRepair(this.#own.id, this.#context);
     await this.#change((now, at) =>
       markFailed(what.isInService ? this.#asHealthy(now) : now, {
@@ -236,14 +273,17 @@ export class Verification {
 
   /** Records that the checks have passed for the soak period. */
   #asHealthy(host: RegisteredHost): RegisteredHost {
-    return withSoakState(host, {
+    return withSoakState(withRunResult(host, { isHealthy: true }), {
       kind: 'healthy',
       session: this.#context.identity.session.leaseId,
     });
   }
 
+  /** Writes nothing if a hotfix has taken over the slot. */
   #change(make: (now: RegisteredHost, at: number) => Step): Promise<void> {
-    return changeInSlot(this.#grant, this.#context, make);
+    return changeInSlot(this.#grant, this.#context, (now, at) =>
+      slotOf(now.phase)?.isRunning ? undefined : make(now, at),
+    );
   }
 }
 

@@ -1,7 +1,7 @@
 import { type Compare, compare, op } from '@lockstep/client';
 import type { Fleet } from '../policy/fleet.ts';
 import type { FleetHost } from '../policy/fleet-host.ts';
-import { type RegisteredHost, slotOf, stateOf } from '../policy/records/phases.ts';
+import { isRun, type RegisteredHost, slotOf, stateOf } from '../policy/records/phases.ts';
 import { backendNamesOf } from '../policy/rules/backends.ts';
 import type { Circumstances } from '../policy/rules/circumstances.ts';
 import type { Granting } from '../policy/rules/decision.ts';
@@ -61,8 +61,9 @@ export class DecisionWriter {
     const ready = grants.filter(({ host }) => this.#beforeGrant.has(host.record.id));
     if (ready.length > 0) return this.#writeGrants(ready, seen);
     const hosts = grants.map(({ host }) => host);
-    const groups = new Set(hosts.map(({ record }) => record.group));
-    const unmetAt = await this.#conditions.unmetAt(fleet, groups, { signal });
+    const groups = rebootingGroups(hosts);
+    const unmetAt =
+      groups.size === 0 ? undefined : await this.#conditions.unmetAt(fleet, groups, { signal });
     if (unmetAt !== undefined) return unmetAt;
     const askedAt = await requestReruns(this.#store, fleet, hosts, { signal });
     if (askedAt === undefined) return revision + 1;
@@ -111,13 +112,15 @@ export class DecisionWriter {
 
   async #startRecheck(hosts: readonly FleetHost[], seen: DecisionInput): Promise<number> {
     const { fleet, revision, signal } = seen;
-    const groups = new Set(hosts.map(({ record }) => record.group));
-    const unmet = await this.#conditions.unmetIn(fleet, groups, signal);
+    const groups = rebootingGroups(hosts);
+    const unmet =
+      groups.size === 0 ? undefined : await this.#conditions.unmetIn(fleet, groups, signal);
     const askedAt = await requestReruns(this.#store, fleet, hosts, { signal });
     if (askedAt === undefined) return revision + 1;
     const at = this.#store.clock.now();
     for (const host of hosts) {
-      this.#afterDrain.set(drainIdOf(host), { at, unmet: unmet.get(host.record.group) ?? [] });
+      const own = isRun(host.phase) ? undefined : unmet?.get(host.record.group);
+      this.#afterDrain.set(drainIdOf(host), { at, unmet: own ?? [] });
     }
     return askedAt;
   }
@@ -182,4 +185,9 @@ function drainIdOf({ phase }: FleetHost): string {
 function drainsWithoutRecheck({ phase, alive }: FleetHost): boolean {
   const isUnmarked = slotOf(phase)?.needsVerdict !== true;
   return stateOf(phase) === 'draining' && isUnmarked && alive?.tellsFaults === true;
+}
+
+/** Returns the groups whose conditions must be checked. Conditions don't apply to runs. */
+function rebootingGroups(hosts: readonly FleetHost[]): Set<string> {
+  return new Set(hosts.filter(({ phase }) => !isRun(phase)).map(({ record }) => record.group));
 }

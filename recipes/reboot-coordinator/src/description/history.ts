@@ -32,6 +32,7 @@ const sentences: Partial<Readonly<Record<HistoryKind, (version: string | undefin
   failed: failedText,
   'given back': () => 'returned its slot without rebooting',
   'unplanned reboot': () => 'rebooted without a slot',
+  running: () => 'is running a command',
   quarantined: () => 'was quarantined',
   overdue: (version) =>
     `is overdue${version === undefined ? '' : ` on ${version}`} and still holds its slot`,

@@ -3,6 +3,7 @@ import { firstOf, hostProblems, problemText } from '../policy/host-problems.ts';
 import { hostWord } from '../policy/host-text.ts';
 import { decodeView } from '../policy/host-view.ts';
 import { showLabels } from '../policy/records/labels.ts';
+import { isRun } from '../policy/records/phases.ts';
 import { orderText } from '../policy/records/records.ts';
 import type { HostStatus } from '../policy/status.ts';
 import {
@@ -12,6 +13,7 @@ import {
   reasonText,
   redCheckOf,
   refusalTexts,
+  runText,
   stateText,
   unknownNeedText,
   versionText,
@@ -28,12 +30,15 @@ export function hostLines(host: HostStatus, now: number, timeZone = 'UTC'): stri
     `${title}, group ${group}${zone}: ${stateText(host)} for ${roundedDuration(now - since)}${place}`,
   ];
   if (host.labels !== undefined) lines.push(`  labels ${showLabels(host.labels)}`);
-  if (request !== undefined) lines.push(`  reboot requested: ${request.reason}`);
+  const { phase } = decodeView(host);
+  if (isRun(phase)) lines.push(`  run requested: ${runText(host)}`);
+  const reboot = isRun(phase) ? request?.run?.deferred : request;
+  if (reboot !== undefined) lines.push(`  reboot requested: ${reboot.reason}`);
   if (versionText(host) !== '') lines.push(`  version ${versionText(host)}`);
   if (grant !== undefined) {
     const isUp = state === 'granted' || state === 'draining';
     const by =
-      grant.rebootBy === undefined || !isUp
+      grant.rebootBy === undefined || !isUp || isRun(phase)
         ? ''
         : `, must start rebooting by ${localTimeText(grant.rebootBy, timeZone)}`;
     lines.push(`  has held slot ${grant.id} for ${roundedDuration(now - grant.at)}${by}`);
@@ -46,6 +51,7 @@ export function hostLines(host: HostStatus, now: number, timeZone = 'UTC'): stri
     lines.push(`  the host counts against its group's limit because ${failing.why}`);
   if (state !== 'waiting') return [...lines, ...nextStepLines(host, now)];
   const reasons = whyNot.map((block) => `  ${reasonText(block, now)}`);
+  if (isRun(phase)) return [...lines, 'why its run has no slot:', ...reasons];
   return [...lines, 'why it is not rebooting:', ...reasons, ...manualRebootLines(host)];
 }
 

@@ -6,7 +6,8 @@ import {
   problemText,
 } from '../policy/host-problems.ts';
 import { decodeView } from '../policy/host-view.ts';
-import { holdsSlot } from '../policy/records/phases.ts';
+import { holdsSlot, isRun, requestOf } from '../policy/records/phases.ts';
+import { runReasonPrefix } from '../policy/records/stored-host.ts';
 import { type Block, waitSentence } from '../policy/rules/wait-reason.ts';
 import type { FleetStatus, HostStatus } from '../policy/status.ts';
 import { obstacleOf } from '../policy/steps/patch-issues.ts';
@@ -26,6 +27,7 @@ export function hostName({ name, id }: Pick<HostStatus, 'name' | 'id'>): string 
 
 /** `rebooting`, or `overdue (rebooting)` for an overdue host. */
 export function stateText({ state, overdueIn, grant }: HostStatus): string {
+  if (grant?.isRunning === true) return `${state} (running a command)`;
   if (grant?.isInstalling === true) return `${state} (installing)`;
   if (grant?.isFallingBack === true) return `${state} (falling back)`;
   return overdueIn === undefined ? state : `${state} (${overdueIn})`;
@@ -38,14 +40,17 @@ export function versionText({ version, request }: HostStatus): string {
   return `${version ?? '?'} -> ${target}`;
 }
 
-export function causeText({ request, failure, refusedAt }: HostStatus): string {
+export function causeText(host: HostStatus): string {
+  const { phase, refusedAt } = decodeView(host);
+  const { failure, request: stored } = host;
+  const request = requestOf(phase) ?? stored;
   const refusal =
     refusedAt === undefined ? undefined : 'another agent with the same ID was rejected';
   const troubles = [refusal, failure?.reason].filter((text) => text !== undefined);
   if (request === undefined) return troubles.join('; ');
   return troubles.length === 0
     ? request.reason
-    : `${troubles.join('; ')}; reboot reason: ${request.reason}`;
+    : `${troubles.join('; ')}; ${isRun(phase) ? '' : 'reboot reason: '}${request.reason}`;
 }
 
 /**
@@ -162,4 +167,10 @@ export function ownReasons(status: FleetStatus, host: HostStatus): readonly Bloc
     [...status.blocks, ...(group?.blocks ?? [])].map(({ message }) => message),
   );
   return (host.whyNot ?? []).filter(({ message }) => !shared.has(message));
+}
+
+/** Returns the program and user of the run for which the host is waiting or holds its slot. */
+export function runText(host: HostStatus): string | undefined {
+  const request = host.request?.run && requestOf(decodeView(host).phase);
+  return request?.origin === 'run' ? request.reason.slice(runReasonPrefix.length) : undefined;
 }

@@ -30,6 +30,7 @@ export {
   reasonText,
   redCheckOf,
   refusalTexts,
+  runText,
   stateText,
   unknownNeedText,
   versionText,

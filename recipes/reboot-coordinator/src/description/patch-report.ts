@@ -1,6 +1,9 @@
 /** Answers whether a fleet is patched. */
+
 import { doubtKinds, firstOf, hostProblems, problemText } from '../policy/host-problems.ts';
 import { decodeView } from '../policy/host-view.ts';
+import { requestOf } from '../policy/records/phases.ts';
+import { withoutRun } from '../policy/records/stored-host.ts';
 import type { FleetStatus, HostStatus } from '../policy/status.ts';
 import { hostName, reasonText, stateText } from './host.ts';
 import { roundedDuration } from './time.ts';
@@ -46,8 +49,9 @@ export function patchReport({ at, hosts: all, groups, blocks }: FleetStatus): Pa
   for (const host of hosts) {
     const problems = hostProblems(decodeView(host), at);
     const doubt = firstOf(problems, 'absent', 'old-agent', 'silent', ...doubtKinds);
-    if ((host.request ?? host.grant ?? firstOf(problems, 'failed')) !== undefined) {
-      waiting.push(toReportedHost(host, host.request?.at ?? host.since, waitText(host, at)));
+    const phase = withoutRun(decodeView(host).phase);
+    if (phase.kind !== 'idle' && phase.kind !== 'done') {
+      waiting.push(toReportedHost(host, requestOf(phase)?.at ?? host.since, waitText(host, at)));
     } else if (doubt !== undefined) {
       const isAbsent = doubt.kind === 'absent';
       const list = !isAbsent && firstOf(problems, 'outdated') ? outdated : unknown;

@@ -1,5 +1,6 @@
 /** Internal Node-only exports for the CLI, which may change in any version. */
 
+export { isFinal, type RunReply } from '../agent/local-runs.ts';
 export { readWebhooks, webhookUrl } from '../store/webhooks.ts';
 export { findLocalMember, isLocalAddress } from './agent/local-member.ts';
 export { previewAgent } from './agent/preview.ts';
@@ -18,6 +19,7 @@ export {
   readMachineId,
 } from './host/machine-id.ts';
 export * from './http-request.ts';
+export { RunCaller } from './runs/run-caller.ts';
 export {
   RebootServer,
   type RebootServerOptions,

@@ -1,13 +1,16 @@
 /** Finds the blocked versions that are holding a host back right now. */
+
 import { hasLeft } from './departed-hosts.ts';
 import type { Fleet } from './fleet.ts';
 import type { FleetHost } from './fleet-host.ts';
 import { blockedPackagesOf } from './records/blocks-and-halts.ts';
+import { withoutRun } from './records/stored-host.ts';
 import { blockedPackages, blockedTarget } from './rules/host-rules.ts';
 
 export function blocksWaitedForBy(fleet: Fleet, host: FleetHost): string[] {
-  if (host.phase.kind !== 'waiting') return [];
-  const what = { fleet, host, group: fleet.group(host.record.group), now: 0 };
+  const phase = withoutRun(host.phase);
+  if (phase.kind !== 'waiting') return [];
+  const what = { fleet, host: { ...host, phase }, group: fleet.group(host.record.group), now: 0 };
   const reasons = [...(blockedTarget(what) ?? []), blockedPackages(what)];
   return reasons.flatMap((reason) => reason?.version ?? []);
 }

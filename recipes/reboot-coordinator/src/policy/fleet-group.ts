@@ -43,6 +43,8 @@ export class FleetGroup {
   canaryRole: CanaryRole = { kind: 'none' };
   readonly hosts = new Map<string, FleetHost>();
   readonly holders = new Map<string, FleetHost>();
+  /** The hosts that are waiting to run a command. They bypass the queues, which are for reboots. */
+  readonly runs = new Map<string, FleetHost>();
   readonly usage = new SlotUsage();
   /** The queues of hosts that can get a slot, by zone. */
   readonly queues = new Map<string, HostQueue>();

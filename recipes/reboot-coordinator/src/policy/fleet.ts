@@ -6,7 +6,7 @@ import type { QueueEntry } from './host-queue.ts';
 import { ifValid, PolicyError } from './policy-error.ts';
 import { breakerIn } from './records/blocks-and-halts.ts';
 import type { FleetKey, FleetKeys } from './records/keys.ts';
-import { holdsSlot, type Request, requestOf } from './records/phases.ts';
+import { holdsSlot, isRun, type Request, requestOf } from './records/phases.ts';
 import type { DeliveryFailure, Order, PaceRecord, UnmetCondition } from './records/records.ts';
 import { type FleetPolicy, policyDefaults } from './records/settings.ts';
 import { decodeHost } from './records/stored-host.ts';
@@ -254,6 +254,7 @@ export class Fleet {
       group.hosts.delete(id);
       group.holders.delete(id);
       group.later.delete(id);
+      group.runs.delete(id);
       if (counted.waiting !== undefined) group.queue(record.zone ?? '').delete(counted.waiting);
       this.members.delete(id);
       this.left.delete(id);
@@ -263,6 +264,7 @@ export class Fleet {
     }
     group.hosts.set(id, host);
     if (holdsSlot(host.phase)) group.holders.set(id, host);
+    else if (isRun(host.phase)) group.runs.set(id, host);
     if (record.member !== undefined) this.members.set(id, host);
     if (record.leftAt !== undefined) this.left.set(id, host);
     const isAbsent = record.via === 'agent' && host.alive === undefined;
@@ -277,7 +279,7 @@ export class Fleet {
   /** Queues a waiting host, unless a host-only rule holds it back indefinitely. */
   #enqueue(host: FleetHost, group: FleetGroup): QueueEntry | undefined {
     const { phase, record } = host;
-    if (phase.kind !== 'waiting') return undefined;
+    if (phase.kind !== 'waiting' || isRun(phase)) return undefined;
     const reasons = ownWaitReasons({ fleet: this, group, host, now: Number.NEGATIVE_INFINITY });
     const notBefore = Math.max(...reasons.map(({ until }) => until ?? Number.POSITIVE_INFINITY));
     if (notBefore === Number.POSITIVE_INFINITY) return undefined;

@@ -3,8 +3,9 @@
 import { localTimeText } from './calendar/format-time.ts';
 import { hostWord, quarantineTexts } from './host-text.ts';
 import type { DescribedHost } from './host-view.ts';
-import { type Health, holdsSlot, type Phase, requestOf } from './records/phases.ts';
+import { type Health, holdsSlot, isRun, type Phase, requestOf, slotOf } from './records/phases.ts';
 import { policyDefaults } from './records/settings.ts';
+import { withoutRun } from './records/stored-host.ts';
 import { refusedMachines, replacementHint } from './steps/duplicate-ids.ts';
 import { needsOperator } from './steps/patch-issues.ts';
 import { cloneAdvice, isActiveClone } from './steps/registration.ts';
@@ -58,7 +59,7 @@ export function hostProblems(host: DescribedHost, now: number): readonly HostPro
     healthOf(host, phase, now),
     reportingProblemOf(host, phase, now),
     patchProblemOf(host, now),
-    ...delaysOf(phase, now),
+    ...delaysOf(withoutRun(phase), now),
     host.hasNoChecks && noChecks,
   ].filter((one) => one !== undefined);
 }
@@ -100,6 +101,9 @@ function slotRemedyOf(host: DescribedHost, phase: Phase): string {
   // is down.
   if (!isAlive)
     return `check its console, and only if it cannot be recovered, run: lockstep reboot decommission ${id}`;
+  if (slotOf(phase)?.isRunning)
+    return 'it keeps its slot until the command of "lockstep reboot run" exits';
+  if (isRun(phase)) return 'deploy a fix on that host with: lockstep reboot run -- COMMAND';
   const isBack =
     phase.kind === 'overdue' && phase.step === 'verifying' && health.kind !== 'unhealthy';
   return isBack ? 'it is back up, but its checks must keep passing for the soak period' : repair;

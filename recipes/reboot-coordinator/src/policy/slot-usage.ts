@@ -18,6 +18,8 @@ export interface IgnoredHosts {
   readonly ids?: readonly string[] | undefined;
   /** Whether only busy hosts count. */
   readonly allDown?: boolean | undefined;
+  /** Whether no host counts, because the requesting host is out of rotation anyway. */
+  readonly all?: boolean | undefined;
 }
 
 /** Counts the hosts that share a limit. */
@@ -54,8 +56,8 @@ export class SlotUsage {
     return this.#names.lost.size;
   }
 
-  count(use: Availability, { ids = [], allDown = false }: IgnoredHosts = {}): number {
-    if (allDown && use !== 'busy') return 0;
+  count(use: Availability, { ids = [], allDown = false, all = false }: IgnoredHosts = {}): number {
+    if (all || (allDown && use !== 'busy')) return 0;
     const names = this.#names[use];
     return names.size - ids.filter((id) => names.has(id)).length;
   }

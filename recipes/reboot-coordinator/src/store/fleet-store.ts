@@ -11,7 +11,7 @@ import { invalid } from '@lockstep/client/internal';
 import type { FleetHost } from '../policy/fleet-host.ts';
 import { ifValid, PolicyError } from '../policy/policy-error.ts';
 import type { FleetKey, FleetKeys } from '../policy/records/keys.ts';
-import { type RegisteredHost, requestOf, slotOf } from '../policy/records/phases.ts';
+import { isRun, type RegisteredHost, requestOf, slotOf } from '../policy/records/phases.ts';
 import type { HistoryEntry, HostRecord } from '../policy/records/records.ts';
 import type { GroupPolicy } from '../policy/records/settings.ts';
 import { decodeHost, encodeHost } from '../policy/records/stored-host.ts';
@@ -156,11 +156,10 @@ export class FleetStore {
    * same errors as {@link write}.
    */
   writeAsCoordinator(
-    { record, revision }: FleetHost,
+    { decoded: host, revision }: FleetHost,
     make: (host: RegisteredHost) => Step,
     options: Omit<StepOptions, 'by'>,
   ): Promise<WriteOutcome> {
-    const host = decodeHost(record);
     return this.write({ host, revision }, make(host), { ...options, by: 'coordinator' });
   }
 
@@ -228,7 +227,9 @@ export class FleetStore {
       const request = requestOf(host.phase);
       // A failed host may be back on its previous version, or may never have left it.
       const version =
-        failure?.version ?? (kind === 'failed' ? undefined : request?.target) ?? host.version;
+        failure?.version ??
+        (kind === 'failed' || kind === 'done' ? undefined : request?.target) ??
+        host.version;
       operations.push(
         this.historyRow({
           kind,
@@ -238,7 +239,8 @@ export class FleetStore {
           group: host.group,
           name: host.name,
           grant: grant?.id,
-          version,
+          // A run says nothing about the version.
+          version: isRun(host.phase) && failure === undefined ? undefined : version,
           reason: (reason ?? request?.reason) || undefined,
         }),
       );

@@ -211,7 +211,9 @@ export class FleetMonitor<Machine extends ObservedMachine = ObservedMachine> {
     if (was === now) return;
     if (was !== undefined) {
       const hasYielded = before?.state === 'granted' && record?.request?.backends !== undefined;
-      if (!isRelease(record) && !hasYielded) {
+      // After a run, the host returns to the state that it had set aside.
+      const hasRun = before?.request?.run !== undefined && !before.grant?.isRunning;
+      if (!isRelease(record) && !hasYielded && !hasRun) {
         this.#violations.push(`the slot ${was} of ${id} disappeared in state ${record?.state}`);
       }
       this.#checkReturn(was, record);
@@ -229,8 +231,9 @@ export class FleetMonitor<Machine extends ObservedMachine = ObservedMachine> {
     this.#granted.set(now, id);
     this.#held.set(id, now);
     this.grantedAt = this.#cluster.now;
-    this.#checkWindows(record);
-    this.#checkLimits(record);
+    const run = record.request?.run;
+    if (run === undefined) this.#checkWindows(record);
+    if (run?.hotfix === undefined) this.#checkLimits(record);
   }
 
   #checkWindows(record: HostRecord): void {

@@ -25,6 +25,7 @@ import { noUnhandledRejections } from '../../../../test/support/unhandled.ts';
 import { present, type Version, versionAt } from '../../../../test/support/versions.ts';
 import { uptimeMsIn } from '../../src/node/host/machine-id.ts';
 import { FleetMonitor, type ObservedMachine } from './fleet-monitor.ts';
+import { Callers } from './runs/callers.ts';
 
 /** The behavior of a simulated machine, which may change at any time. */
 export interface MachineHabits {
@@ -64,6 +65,7 @@ interface AgentProcess {
 export class Machine implements Host, ObservedMachine {
   readonly id: string;
   readonly habits: MachineHabits;
+  readonly runs: Callers;
   readonly said: string[] = [];
   running = 'v1';
   boots = 0;
@@ -101,6 +103,7 @@ export class Machine implements Host, ObservedMachine {
     this.#fleet = fleet;
     this.#options = options;
     this.clock = new HostClock(fleet.cluster.clock);
+    this.runs = new Callers(fleet.cluster.clock);
     this.credential = options.credential;
     this.habits = {
       installed: 'v1',
@@ -210,6 +213,7 @@ export class Machine implements Host, ObservedMachine {
   crash(downMs = this.habits.downMs): void {
     this.isUp = false;
     this.killAgent();
+    this.runs.killAll();
     if (!this.habits.returns) return;
     this.#fleet.cluster.clock.after(downMs, () => {
       if (!this.isUp) this.boot();
@@ -357,6 +361,7 @@ export class Machine implements Host, ObservedMachine {
     this.isUp = false;
     this.#changed();
     this.habits.goesDown();
+    this.runs.killAll();
     const process = this.#process;
     this.#process = undefined;
     // Messages that the agent has just sent still arrive.

@@ -101,7 +101,8 @@ export class HostDrain {
     const { rebootCommand, dryRun, serves, drainCommand } = this.#options;
     const warning = await this.#parts.disabledService(ofWaits);
     if (warning !== undefined) this.#parts.log(warning);
-    if (rebootCommand === undefined && dryRun !== true && facts.packages === undefined) {
+    const reboots = facts.packages === undefined && facts.isRun !== true;
+    if (rebootCommand === undefined && dryRun !== true && reboots) {
       const why = await whyInhibited(this.#parts.system(ofWaits));
       if (why !== undefined) return { isDone: false, why };
       await this.#parts.hooks.awaitUsers(ofWaits, onWait);
@@ -123,7 +124,7 @@ export class HostDrain {
       const result = await step();
       if (!result.isDone) return result;
     }
-    if (facts.packages !== undefined) await this.#prepareInstallation(ofCommand);
+    if (!reboots) await this.#prepareInstallation(ofCommand);
     return done;
   }
 

@@ -24,6 +24,7 @@ import { Service, type ServiceOptions } from '../balancer/service.ts';
 import { DetachedJob } from '../install/detached-job.ts';
 import { InstalledVersions } from '../install/installed-versions.ts';
 import { LinuxInstaller, parseSystem } from '../install/linux-installer.ts';
+import { RunInbox } from '../runs/run-inbox.ts';
 import { GrubTrials } from '../trial-boot/grub-trials.ts';
 import { disabledService } from './agent-unit.ts';
 import {
@@ -67,6 +68,7 @@ const never = new AbortController().signal;
 export class LinuxHost implements Host {
   readonly installer: Installer | undefined;
   readonly trialBoot: GrubTrials | undefined;
+  readonly runs: Host['runs'];
   readonly #options: LinuxHostOptions;
   readonly #times: Durations;
   readonly #checks: readonly Check[];
@@ -112,6 +114,8 @@ export class LinuxHost implements Host {
     this.#installer =
       options.install === undefined ? undefined : this.#installerOf(options.install);
     this.installer = this.#installer;
+    const { stateDirectory, dryRun } = options;
+    this.runs = stateDirectory === undefined || dryRun ? undefined : new RunInbox(stateDirectory);
     this.trialBoot = options.trialBoot === true ? new GrubTrials(this.#root) : undefined;
     this.#need = new RebootNeed({
       root: this.#root,

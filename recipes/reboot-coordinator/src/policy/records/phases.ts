@@ -5,10 +5,10 @@
 import type { Failure, Grant, HostRecord, HostState, RebootRequest, Verdict } from './records.ts';
 
 /**
- * Whether the host itself detected that it needs a reboot (`source`), or only an operator requested
- * one.
+ * Why a host wants a slot. `source`: it has detected that it needs a reboot. `operator`: only because
+ * an operator requested a reboot. `run`: to run a local command, not to reboot.
  */
-export type Origin = 'source' | 'operator';
+export type Origin = 'source' | 'operator' | 'run';
 
 export interface Request extends Omit<RebootRequest, 'isOfSource'> {
   readonly origin: Origin;
@@ -148,4 +148,9 @@ export function soakStateOf(health: Health): SoakState {
 
 export function healthFailureOf(health: Health): HealthFailure | undefined {
   return health.kind === 'unhealthy' ? health : undefined;
+}
+
+/** Returns whether the host is waiting for, or holds, a slot for `lockstep reboot run`. */
+export function isRun(phase: Phase): boolean {
+  return requestOf(phase)?.origin === 'run';
 }

@@ -40,7 +40,37 @@ export interface BackendReport {
   readonly shared: readonly SharedBackend[];
 }
 
+/** A request for a slot in which to run a local command instead of rebooting. */
+export interface RunRequest {
+  readonly id: string;
+  /** The agent session that last saw the caller. An older agent keeps the request, but can't serve it. */
+  readonly session: string;
+  /** Set if the host is already down. An `unhealthy` host may still be serving traffic. */
+  readonly hotfix?: 'unhealthy' | 'out-of-rotation' | undefined;
+  /** The reboot request that the host returns to after the run. */
+  readonly deferred?: RebootRequest | undefined;
+  /** When the host entered the `waiting` state for that request. */
+  readonly waitingSince?: number | undefined;
+  /** The failed reboot that the host goes on reporting after the run. */
+  readonly failure?: Failure | undefined;
+}
+
+/** The latest `lockstep reboot run` on a host that was cleared to start its command. */
+export interface LastRun {
+  readonly id: string;
+  /** The ID of the slot in which it ran. */
+  readonly grant: string;
+  /** Why the command failed. */
+  readonly error?: string | undefined;
+  /** The result of the checks after the command; undefined until it is known. */
+  readonly isHealthy?: boolean | undefined;
+  /** When this run or an earlier one last failed. That cancels the runs waiting in the group. */
+  readonly failedAt?: number | undefined;
+}
+
 export interface RebootRequest {
+  /** Set if the slot is for `lockstep reboot run`. Added in 1.5. */
+  readonly run?: RunRequest | undefined;
   readonly at: number;
   /**
    * The revision that determines the host's place in the queue. Defaults to the record's own
@@ -137,6 +167,8 @@ export interface Grant {
   readonly installed?: readonly string[] | undefined;
   /** Set while the installation is running. Versions before 1.2 treat it as part of the drain. */
   readonly isInstalling?: boolean | undefined;
+  /** Set while the command of `lockstep reboot run` may be running. Added in 1.5. */
+  readonly isRunning?: boolean | undefined;
   /**
    * Set from a failed trial boot until the host is back in service. The state is `failed` during
    * that time.
@@ -324,6 +356,8 @@ export interface HostRecord {
   readonly services?: readonly string[] | undefined;
   /** The previously booted versions, newest first. Agents up to 1.3 also keep their healthy time. */
   readonly earlier?: readonly { readonly version: string; readonly ms: number }[] | undefined;
+  /** Added in 1.5. */
+  readonly lastRun?: LastRun | undefined;
   /** Why the last reboot failed. Cleared by the next grant. */
   readonly failure?: Failure | undefined;
   /** The number of consecutive reboots for the same cause. */
@@ -500,6 +534,7 @@ export const historyKinds = [
   'cannot tell',
   'long wait',
   'installing',
+  'running',
   // Only sent to webhooks.
   'resolved',
 ] as const;

@@ -130,17 +130,26 @@ export function manualReason(order: Order): string {
   return manualPrefix + orderText(order);
 }
 
+/**
+ * A run is stored like a manual reboot whose request has been canceled, so an older agent doesn't
+ * reboot for it. That agent may replace the reason and leave `run` behind, so both must be present.
+ */
+export const runReasonPrefix = 'reboot run: ';
+
 function decodeRequest({ request, since }: StoredPhase): Request {
-  const { isOfSource, ...rest }: RebootRequest = request ?? {
+  const { isOfSource, run, ...rest }: RebootRequest = request ?? {
     at: since,
     reason: '',
     isAsking: false,
   };
+  if (run !== undefined && rest.reason.startsWith(manualPrefix + runReasonPrefix))
+    return { ...rest, run, reason: rest.reason.slice(manualPrefix.length), origin: 'run' };
   const isManual = rest.reason.startsWith(manualPrefix) && isOfSource !== true;
   return { ...rest, origin: isManual ? 'operator' : 'source' };
 }
 
-function encodeRequest({ origin, ...request }: Request): RebootRequest {
+export function encodeRequest({ origin, ...request }: Request): RebootRequest {
+  if (origin === 'run') return { ...request, reason: manualPrefix + request.reason };
   const looksManual = origin === 'source' && request.reason.startsWith(manualPrefix);
   return looksManual ? { ...request, isOfSource: true } : request;
 }
@@ -172,4 +181,15 @@ function encodeHealth(health: Health): StoredHealth {
     provenIn: soak.kind === 'healthy' ? soak.session : undefined,
     askedIn: soak.kind === 'asked' ? soak.session : undefined,
   };
+}
+
+/** Returns the phase that a run has set aside, which says whether the host needs a reboot. */
+export function withoutRun(phase: Phase): Phase {
+  const { run, place } = requestOf(phase) ?? {};
+  if (run === undefined) return phase;
+  const { deferred, failure } = run;
+  if (failure !== undefined) return { kind: 'failed', since: failure.at, failure };
+  if (deferred === undefined) return { kind: 'idle', since: phase.since, lastFailure: undefined };
+  const request = { ...deferred, place: deferred.place ?? place };
+  return decodePhase({ state: 'waiting', since: run.waitingSince ?? deferred.at, request });
 }

@@ -2,6 +2,7 @@
  * Validates a fleet's records. The compiler requires a validator for every field of each record
  * type.
  */
+
 import { isObject } from '@lockstep/client/internal/base';
 import { PolicyError } from '../policy-error.ts';
 import {
@@ -23,6 +24,7 @@ import {
   word,
 } from './fields.ts';
 import type { Labels } from './labels.ts';
+import type { LastRun, RunRequest } from './records.ts';
 import {
   type AliveRecord,
   type CanaryPass,
@@ -56,7 +58,31 @@ const sharedBackend: FieldsOf<SharedBackend> = {
   isOfBalancers: optional(flag),
 };
 
+const failure: FieldsOf<Failure> = {
+  at: time,
+  reason: anyText,
+  version: optional(text),
+};
+
+const runRequest: FieldsOf<RunRequest> = {
+  id: text,
+  session: text,
+  hotfix: optional(word()),
+  waitingSince: optional(time),
+  deferred: optional((value): value is RebootRequest => record(rebootRequest)(value)),
+  failure: optional(record({ ...failure, version: optional(anyText) })),
+};
+
+const lastRun: FieldsOf<LastRun> = {
+  id: text,
+  grant: text,
+  error: optional(anyText),
+  isHealthy: optional(flag),
+  failedAt: optional(time),
+};
+
 const rebootRequest: FieldsOf<RebootRequest> = {
+  run: optional(record(runRequest)),
   at: time,
   place: optional(count),
   reason: anyText,
@@ -93,14 +119,9 @@ const grant: FieldsOf<Grant> = {
   backends: optional(texts),
   installed: optional(texts),
   isInstalling: optional(flag),
+  isRunning: optional(flag),
   isFallingBack: optional(flag),
   wait: optional(record({ what: text, until: time, isRed: optional(flag) })),
-};
-
-const failure: FieldsOf<Failure> = {
-  at: time,
-  reason: anyText,
-  version: optional(text),
 };
 
 const refusedMachine: FieldsOf<RefusedMachine> = {
@@ -168,6 +189,7 @@ const host: FieldsOf<HostRecord> = {
   services: optional(texts),
   earlier: optional(listOf(record({ version: text, ms: duration }))),
   failure: optional(record({ ...failure, version: optional(anyText) })),
+  lastRun: optional(record(lastRun)),
   loop: optional(record({ cause: anyText, boots: count })),
   repeats: optional(record({ since: time, boots: count })),
 };

@@ -6,9 +6,10 @@
 import { healthyMsOf, passesOf } from '../canary-passes.ts';
 import { availabilityOf, type FleetHost, isConnected, nameOf } from '../fleet-host.ts';
 import { kernelsAmong } from '../records/packages.ts';
-import { holdsSlot, requestOf } from '../records/phases.ts';
+import { holdsSlot, isRun, requestOf } from '../records/phases.ts';
 import type { CanaryPass, HostRecord } from '../records/records.ts';
 import { policyDefaults } from '../records/settings.ts';
+import { withoutRun } from '../records/stored-host.ts';
 import { kernelUpdate, passedUpdate, requestedUpdate, type Update } from '../records/update.ts';
 import { canaryDownReason, canaryWait, waitForCanary } from './canary-reasons.ts';
 import { firstCanaryWaitReason } from './first-canary.ts';
@@ -96,14 +97,15 @@ function versionWaitReason(what: CanaryContext, target: string): Block | undefin
   const healthyMs = highest(running.map((host) => healthyMsOf(host, 0, now)));
   if (Number.isFinite(healthyMs))
     return canaryWait(`canary group ${canary} is still testing ${target}`, now + forMs - healthyMs);
-  const coming = hosts.filter(({ phase }) => requestOf(phase)?.target === target);
+  const coming = hosts.filter(({ phase }) => requestOf(withoutRun(phase))?.target === target);
+  const holder = [...running, ...coming.filter(({ phase }) => !isRun(phase))].find(({ phase }) =>
+    holdsSlot(phase),
+  );
   if (canary === group.name)
     return (
-      waitForCanary(
-        [...running, ...coming].find(({ phase }) => holdsSlot(phase)),
-        target,
-      ) ?? firstCanaryWaitReason(what, kernelUpdate(target), forMs)
+      waitForCanary(holder, target) ?? firstCanaryWaitReason(what, kernelUpdate(target), forMs)
     );
+  if (holder !== undefined && isRun(holder.phase)) return waitForCanary(holder, target);
   const message = `no host in canary group ${canary} is running ${target} yet`;
   return coming.length > 0 ? canaryWait(message) : lastingReason('canary', message);
 }

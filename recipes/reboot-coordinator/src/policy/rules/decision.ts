@@ -2,6 +2,7 @@ import type { Fleet } from '../fleet.ts';
 import type { FleetGroup } from '../fleet-group.ts';
 import { availabilityOf, type FleetHost, ignoresWindows } from '../fleet-host.ts';
 import { compareEntries, type QueueEntry } from '../host-queue.ts';
+import { isRun } from '../records/phases.ts';
 import { policyDefaults } from '../records/settings.ts';
 import type { IgnoredHosts } from '../slot-usage.ts';
 import { grantSlot } from '../steps/slots.ts';
@@ -56,6 +57,12 @@ export function decide(fleet: Fleet, what: Circumstances): Decision {
     return [...group.queues.values()].some(({ length }) => length > 0);
   });
   try {
+    // Someone is waiting for each run, so runs go before reboots.
+    for (const { group, host } of eligibleRuns(fleet, what, wake)) {
+      grants.push({ host, ...slotDeadlines(fleet, { group, host }, what.now) });
+      undo.push(simulateGrant(fleet, { group, host, now: what.now }));
+      if (grants.length === grantsMax) break;
+    }
     while (grants.length < grantsMax && waiting.length > closed.size) {
       const held = fleetWaitReasons({ ...what, fleet, ignored: busyOnly }).filter((reason) =>
         stillApplies(reason, what),
@@ -86,6 +93,31 @@ interface Candidate {
   readonly group: FleetGroup;
   readonly host: FleetHost;
   readonly one: QueueEntry;
+}
+
+/** Yields the runs that may get a slot, oldest first. Each is evaluated after the previous one's grant. */
+function* eligibleRuns(
+  fleet: Fleet,
+  what: Circumstances,
+  wake: GrantSearch['wake'],
+): Generator<Omit<Candidate, 'one'>> {
+  const runs = [...fleet.groups.values()].flatMap((group) => [...group.runs.values()]);
+  for (const host of runs.sort((a, b) => a.phase.since - b.phase.since)) {
+    // A host that was asked to rerun its checks for an older run must not overtake that run.
+    if (availabilityOf(host) === 'asked' || !hasFreeSlot(fleet, host)) continue;
+    const group = fleet.group(host.record.group);
+    const context = {
+      ...what,
+      fleet,
+      group,
+      host,
+      ignored: ignoredBy(host),
+      canaryResults: new Map(),
+    };
+    const reasons = waitReasonsOf(context, 'grant');
+    for (const { until } of reasons) wake(until);
+    if (reasons.length === 0) yield { group, host };
+  }
 }
 
 function nextCandidate(
@@ -175,7 +207,7 @@ function slotDeadlines(
   now: number,
 ): Omit<Granting, 'host'> {
   const { startWithinMs = policyDefaults.startWithinMs } = group.policy ?? {};
-  if (ignoresWindows(host, now)) return { startBy: now + startWithinMs };
+  if (ignoresWindows(host, now) || isRun(host.phase)) return { startBy: now + startWithinMs };
   const window = group.opening(fleet.schedule, now);
   const rebootBy = window.isOpen ? window.until : now;
   const startBy = Math.min(now + startWithinMs, rebootBy ?? Number.POSITIVE_INFINITY);
@@ -185,7 +217,12 @@ function slotDeadlines(
 /** Updates the counts, queues and gaps as if the slot were granted. @returns a function that reverts the changes. */
 function simulateGrant(
   fleet: Fleet,
-  { group, host, one, now }: Candidate & { readonly now: number },
+  {
+    group,
+    host,
+    one,
+    now,
+  }: Omit<Candidate, 'one'> & { readonly one?: QueueEntry; readonly now: number },
 ): () => void {
   const { zone } = host.record;
   const usages = [fleet.usage, group.usage, ...(zone === undefined ? [] : [fleet.zones.get(zone)])];
@@ -203,7 +240,7 @@ function simulateGrant(
   const { host: decoded } = grantSlot(host.decoded, slot);
   const holding = { ...host, decoded, phase: decoded.phase };
   count(was, 'busy');
-  group.queue(zone ?? '').delete(one);
+  if (one !== undefined) group.queue(zone ?? '').delete(one);
   fleet.pace = { ...fleet.pace, grantedAt: now };
   group.pace = { ...group.pace, grantedAt: now };
   group.hosts.set(record.id, holding);
@@ -211,7 +248,7 @@ function simulateGrant(
   if (record.member !== undefined) fleet.members.set(record.id, holding);
   return () => {
     count('busy', was);
-    group.queue(zone ?? '').add(one);
+    if (one !== undefined) group.queue(zone ?? '').add(one);
     group.hosts.set(record.id, host);
     group.holders.delete(record.id);
     fleet.pace = paces.fleet;

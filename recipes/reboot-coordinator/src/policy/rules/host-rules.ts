@@ -166,8 +166,10 @@ export function storeMember({ fleet, host, memberFault, ignored }: HostContext):
     return isRebooting ? { kind: 'members', message } : lastingReason('members', message);
   };
   if (memberFault !== undefined) return waitReason(memberFault);
+  // The members are healthy, and the application may be down on all of their hosts.
+  const isHotfix = requestOf(host.phase)?.run?.hotfix !== undefined;
   const down = others.find(
-    (other) => availabilityOf(other) === 'busy' || availabilityOf(other) === 'lost',
+    (other) => availabilityOf(other) === 'busy' || (availabilityOf(other) === 'lost' && !isHotfix),
   );
   return (
     down &&

@@ -5,7 +5,7 @@ import { type FleetHost, nameOf } from '../fleet-host.ts';
 import type { FleetState } from '../fleet-state.ts';
 import { downSentence } from '../host-text.ts';
 import { showLimit } from '../records/limit.ts';
-import { holdsSlot, slotOf } from '../records/phases.ts';
+import { holdsSlot, requestOf, slotOf } from '../records/phases.ts';
 import type { HostRecord } from '../records/records.ts';
 import { type Limit, type PastLimits, policyDefaults } from '../records/settings.ts';
 import type { IgnoredHosts, SlotUsage } from '../slot-usage.ts';
@@ -50,9 +50,17 @@ export function budgetsOf(fleet: FleetState, { group, zone }: HostRecord): SlotB
 /**
  * Returns the hosts that don't count against this host's limits, normally just itself. An unhealthy
  * host may still be serving, because a check can depend on other hosts. It therefore ignores other
- * hosts that are down only if an operator requested its reboot while it was unhealthy.
+ * hosts that are down only for a hotfix, or if an operator requested its reboot while it was
+ * unhealthy.
  */
 export function ignoredBy({ record, phase, health, ordered }: FleetHost): IgnoredHosts {
+  const run = requestOf(phase)?.run;
+  if (run !== undefined)
+    return {
+      ids: [record.id],
+      allDown: run.hotfix !== undefined,
+      all: run.hotfix === 'out-of-rotation',
+    };
   const isUnhealthy = holdsSlot(phase) ? phase.slot.wasRed === true : health.kind === 'unhealthy';
   return { ids: [record.id], allDown: isUnhealthy && ordered?.isForRedHost === true };
 }

@@ -4,6 +4,7 @@
  */
 
 import { ignoresWindows } from '../fleet-host.ts';
+import { isRun } from '../records/phases.ts';
 import { lastServer } from './backends.ts';
 import { balancerTurn } from './balancer-turns.ts';
 import { canaryWaitReason } from './canary.ts';
@@ -17,6 +18,7 @@ import type {
   HostOnlyContext,
   ZoneContext,
 } from './rule-context.ts';
+import * as runs from './run-rules.ts';
 import { type Block, isWindowReason } from './wait-reason.ts';
 
 /** The second stage is the recheck of a host that has drained. */
@@ -88,6 +90,25 @@ const rules: {
   ],
 };
 
+/** The only rules that delay `lockstep reboot run`. All others govern reboots. */
+const runRules: readonly Rule<HostContext & ZoneContext>[] = [
+  { stages: grant, find: host.disconnected },
+  { stages: grant, find: runs.unconfirmed },
+  { stages: both, find: group.undeclared },
+  { stages: both, find: limits.fullGroup },
+  { stages: grant, find: limits.raisedGroupLimit },
+  { stages: both, find: limits.fullZone },
+  { stages: grant, find: limits.raisedZoneLimit },
+  { stages: both, find: limits.fullFleet },
+  { stages: grant, find: limits.raisedFleetLimit },
+  { stages: grant, find: runs.otherHotfix },
+  { stages: both, find: host.storeMember },
+  { stages: both, find: lastServer },
+  { stages: grant, find: balancerTurn },
+  { stages: both, find: group.unreadableRecords },
+  { stages: both, find: runs.pausedAfterRestore },
+];
+
 function evaluatorFor<Case>(some: readonly Rule<Case>[]): (what: Case, stage?: Stage) => Block[] {
   return (what, stage = 'grant') => {
     const reasons: Block[] = [];
@@ -99,6 +120,7 @@ function evaluatorFor<Case>(some: readonly Rule<Case>[]): (what: Case, stage?: S
   };
 }
 
+const runWaitReasons = evaluatorFor(runRules);
 export const ownWaitReasons = evaluatorFor(rules.own);
 export const groupWaitReasons = evaluatorFor(rules.group);
 export const zoneWaitReasons = evaluatorFor(rules.zone);
@@ -115,12 +137,11 @@ export function sharedWaitReasons(what: GroupContext, stage?: Stage): SharedWait
   return { group: groupWaitReasons(what, stage), fleet: fleetWaitReasons(what, stage) };
 }
 
-/** Returns every reason why the host may not reboot. */
-export function waitReasonsOf(
-  what: HostContext,
-  stage: Stage,
-  shared: SharedWaitReasons = sharedWaitReasons(what, stage),
-): Block[] {
+/** Returns every reason why the host may not reboot, or start its run. */
+export function waitReasonsOf(what: HostContext, stage: Stage, known?: SharedWaitReasons): Block[] {
+  if (isRun(what.host.phase))
+    return runWaitReasons({ ...what, zone: what.host.record.zone }, stage);
+  const shared = known ?? sharedWaitReasons(what, stage);
   const skipsWindows = ignoresWindows(what.host, what.now);
   return [
     ...ownWaitReasons(what, stage),

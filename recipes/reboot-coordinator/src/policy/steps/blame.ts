@@ -4,6 +4,7 @@ import { kernelsAmong, packagesText } from '../records/packages.ts';
 import {
   holdsSlot,
   isPastReboot,
+  isRun,
   type RegisteredHost,
   type SlotPhase,
   slotOf,
@@ -56,7 +57,8 @@ export function blame(
 ): Blame {
   const failure = failureFor(host, event, at);
   // While an operator is working on the host, only a rollback or fallback counts against an update.
-  return isPaused && failure?.isFallback !== true ? undefined : failure;
+  const isWorkedOn = isPaused || (holdsSlot(host.phase) && isRun(host.phase));
+  return isWorkedOn && failure?.isFallback !== true ? undefined : failure;
 }
 
 function failureFor(host: RegisteredHost, event: HostEvent, at: number): Blame {

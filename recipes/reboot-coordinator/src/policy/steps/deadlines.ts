@@ -37,8 +37,9 @@ function deadlineOf(host: FleetHost, { policy }: FleetGroup): number | undefined
   const { phase, alive } = host;
   if (phase.kind === 'granted') return phase.slot.startBy;
   const step = timedStepOf(host);
-  // A connected agent enforces its own drain timeout, but never aborts an installation.
-  const isLimited = step === 'draining' && alive !== undefined && phase.kind !== 'installing';
+  // A connected agent enforces its own drain timeout, but never aborts an installation or a run.
+  const isWorking = phase.kind === 'installing' || slotOf(phase)?.isRunning === true;
+  const isLimited = step === 'draining' && alive !== undefined && !isWorking;
   if (step === undefined || isLimited) return undefined;
   const { overdueAfterMs = policyDefaults.overdueAfterMs, soakMs = policyDefaults.soakMs } =
     policy ?? {};

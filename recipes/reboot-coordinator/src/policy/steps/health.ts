@@ -4,6 +4,7 @@ import {
   type Health,
   type HealthFailure,
   holdsSlot,
+  isRun,
   type RegisteredHost,
   type SoakState,
   soakStateOf,
@@ -67,6 +68,7 @@ export function recordUpdateCheck(
   found: HealthFailure | undefined,
   at: number,
 ): Step {
+  if (isRun(host.phase)) return recordCheck(host, found);
   const failingSince = found?.cause === 'check' ? (host.trying?.redSince ?? at) : undefined;
   return recordCheck(withFailingSince(host, failingSince), found);
 }

@@ -3,6 +3,7 @@
 import {
   failureOf,
   holdsSlot,
+  isRun,
   type Phase,
   type RegisteredHost,
   type Request,
@@ -26,7 +27,7 @@ export function requestReboot(
   at: number,
 ): Step | undefined {
   const { phase } = host;
-  if (holdsSlot(phase)) return undefined;
+  if (holdsSlot(phase) || isRun(phase)) return undefined;
   const request: Request = {
     at,
     reason: wanted.reason,
@@ -63,7 +64,7 @@ export function requestReboot(
  * Keeps the stored report while its counts are within a quarter of the new ones. Otherwise every
  * reboot in a large backend would rewrite the record of every waiting host.
  */
-function latestReport(
+export function latestReport(
   stored: BackendReport | undefined,
   fresh: BackendReport | undefined,
 ): BackendReport | undefined {
@@ -111,6 +112,7 @@ export function markDisconnected(host: RegisteredHost): Step | undefined {
 }
 
 export function withdrawRequest({ loop, ...host }: RegisteredHost, at: number): Step | undefined {
+  if (isRun(host.phase)) return undefined;
   if (host.phase.kind === 'waiting') return { host: { ...host, phase: idle(at) } };
   return loop === undefined || holdsSlot(host.phase) ? undefined : { host };
 }

@@ -10,6 +10,7 @@ import {
   drainPhaseOf,
   failureOf,
   holdsSlot,
+  isRun,
   type OverdueStep,
   type Phase,
   type RegisteredHost,
@@ -25,6 +26,8 @@ import { blame, type EventContext, isSlotBlamed } from './blame.ts';
 import { type NewBoot, withCanaryPeriod, withUntested } from './canary-period.ts';
 import { withoutRerunRequest, withSoakState } from './health.ts';
 import {
+  isClockPaused,
+  withClockPaused,
   withClockRestarted,
   withClockResumed,
   withHealthyTimeReset,
@@ -42,11 +45,21 @@ export function grantSlot(host: RegisteredHost, grant: Slot): Step {
   const { phase, bootId, version } = host;
   if (phase.kind !== 'waiting') throw wrongPhase(host, ['waiting']);
   const slot = { ...grant, bootId, version, wasRed: host.health.kind === 'unhealthy' || undefined };
-  const next = { kind: 'granted', since: grant.at, request: phase.request, slot } as const;
+  const next = {
+    kind: 'granted',
+    since: grant.at,
+    request: phase.request,
+    slot: isRun(phase) ? asRunSlot(slot) : slot,
+  } as const;
   return {
     host: { ...host, phase: next, health: withoutRerunRequest(host.health) },
     kind: 'granted',
   };
+}
+
+/** Makes older versions, which know nothing of runs, neither reboot nor blame an update in this slot. */
+function asRunSlot(slot: Slot): Slot {
+  return { ...slot, rebootBy: 0, wasRed: true };
 }
 
 export interface ReturnedSlot {
@@ -70,7 +83,8 @@ export function returnSlot(host: RegisteredHost, back: ReturnedSlot): Step {
   const { at, reason, notBefore, isAsking, suspects } = back;
   const request = { ...was, place: undefined, isAsking, notBefore, gaveBack: reason, suspects };
   const phase = { kind: 'waiting', since: at, request } as const;
-  return { host: { ...host, phase }, kind: 'given back', reason, releases: slot };
+  const resumed = isRun(phase) ? withClockResumed(host, at) : host;
+  return { host: { ...resumed, phase }, kind: 'given back', reason, releases: slot };
 }
 
 /** Returns an unused slot because a backend needs the host. This is not a failed attempt. */
@@ -96,13 +110,18 @@ export function markDraining(
   if (at > phase.slot.startBy) throw new PolicyError('the deadline to start draining has passed');
   const used = backends?.shared.flatMap(({ name, isUsed }) => (isUsed ? name : [])) ?? [];
   const slot = {
-    ...phase.slot,
+    // An older coordinator may have granted the slot.
+    ...(isRun(phase) ? asRunSlot(phase.slot) : phase.slot),
     ...(services.length > 0 && { services }),
     backends: used.length > 0 ? used : undefined,
   };
   const request = { ...phase.request, backends };
   const next = nextPhase({ ...phase, slot, request }, { kind: 'draining', wait: undefined }, at);
-  return { host: { ...host, phase: next }, kind: 'draining' };
+  if (request.run === undefined) return { host: { ...host, phase: next }, kind: 'draining' };
+  // A run pauses the canary period, but the time in which the host was failing must not count.
+  const wasFailing = request.run.hotfix !== undefined && !isClockPaused(host);
+  const paused = withClockPaused(wasFailing ? withClockRestarted(host, at) : host, at);
+  return { host: { ...paused, phase: next }, kind: 'draining' };
 }
 
 /** Records what the drain is waiting for. */
@@ -155,11 +174,11 @@ export function markCanceled(host: RegisteredHost, verdict: Verdict): Step {
  * @throws PolicyError if the host may no longer start an installation or a reboot, which can't be
  * undone.
  */
-function requireApproval(host: RegisteredHost, grant: string, at: number): SlotPhase {
+export function requireApproval(host: RegisteredHost, grant: string, at: number): SlotPhase {
   const phase = requireSlot(host, grant, ['granted', ...drainPhases]);
   if (phase.kind === 'canceled') throw new PolicyError('the reboot was canceled');
   const by = phase.kind === 'granted' ? phase.slot.startBy : phase.slot.rebootBy;
-  if (by !== undefined && at > by)
+  if (by !== undefined && at > by && !isRun(phase))
     throw new PolicyError('the deadline to start the reboot has passed');
   if (phase.kind === 'rechecked' && at > phase.verdict.at + policyDefaults.decisionAgeMs) {
     throw new PolicyError('the reboot approval has expired');
@@ -218,6 +237,7 @@ export function markInstalled(host: RegisteredHost, grant: string, at: number): 
 }
 
 function withAttempt(host: RegisteredHost): RegisteredHost {
+  if (isRun(host.phase)) return host;
   return { ...host, loop: host.loop && { ...host.loop, boots: host.loop.boots + 1 } };
 }
 
@@ -347,7 +367,7 @@ export function markOverdue(
   { at, ...cause }: Pick<SlotFailure, 'at' | 'blames' | 'isPaused'>,
 ): Step {
   const was = requireAnySlot(host);
-  const reason = `timed out: ${step} since ${new Date(was.since).toISOString()}`;
+  const reason = `timed out: ${was.slot.isRunning ? 'running a command' : step} since ${new Date(was.since).toISOString()}`;
   const counted = countedFailure(host, { at, reason, ...cause });
   const failure = { at, reason, version: counted?.version };
   return {
@@ -398,7 +418,11 @@ export function releaseSlot(host: RegisteredHost, release: ForcedRelease): Step 
 }
 
 /** Returns the next phase with the same slot and request. */
-function nextPhase({ slot, request, since }: SlotPhase, step: SlotStep, at = since): SlotPhase {
+export function nextPhase(
+  { slot, request, since }: SlotPhase,
+  step: SlotStep,
+  at = since,
+): SlotPhase {
   return { ...step, since: at, slot, request };
 }
 
@@ -408,7 +432,11 @@ function requireAnySlot({ id, phase }: RegisteredHost): SlotPhase {
 }
 
 /** @param kinds by default all phases with a slot. */
-function requireSlot(host: RegisteredHost, grant: string, kinds?: readonly Kind[]): SlotPhase {
+export function requireSlot(
+  host: RegisteredHost,
+  grant: string,
+  kinds?: readonly Kind[],
+): SlotPhase {
   const phase = requireAnySlot(host);
   if (phase.slot.id !== grant) {
     throw new PolicyError(`${host.id} holds slot ${phase.slot.id}, not ${grant}`);

@@ -222,6 +222,7 @@ class Routine {
   /** Takes the hosts out of rotation and restarts their service. */
   async #deploy(): Promise<void> {
     const servers = [...this.checker.servers];
+    if (this.checker.isWholeFleet && this.#chance.oneIn(2)) return this.#deployWithRuns();
     this.reach('a deploy');
     for (const server of servers) server.isInMaintenance = true;
     await this.#pass(15_000);
@@ -229,6 +230,14 @@ class Routine {
     await this.#pass(25_000);
     for (const server of servers) server.isDisturbed = server.isInMaintenance = false;
     await this.#pass(50_000);
+  }
+
+  async #deployWithRuns(): Promise<void> {
+    this.reach('a deploy with reboot run');
+    const callers = this.checker.servers.map(({ machine }) => machine.runs.start());
+    await this.#settle();
+    for (const { reply } of callers.filter((one) => one.reply?.kind !== 'done' && !one.isAbandoned))
+      this.checker.violate(`a deploy has not finished: ${JSON.stringify(reply)}`);
   }
 
   readonly #chores: Record<string, () => unknown> = {

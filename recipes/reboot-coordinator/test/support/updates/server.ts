@@ -282,6 +282,8 @@ export class Server {
   #setDrained(is: boolean): { isDone: true } {
     if (!is && this.isInstalling)
       this.#witness.violate(`${this.id} undrains during its installation`);
+    if (!is && this.machine.runs.isRunning)
+      this.#witness.violate(`${this.id} undrains during a run`);
     if (!is && !this.works) this.#witness.violate(`${this.id} undrains although it does not work`);
     this.isDrained = is;
     return { isDone: true };
@@ -292,6 +294,7 @@ export class Server {
     const job = this.#job;
     if (job?.boot === this.machine.boots && job.result === undefined)
       this.#witness.violate(`${this.id} reboots during its installation`);
+    if (this.machine.runs.isRunning) this.#witness.violate(`${this.id} reboots during a run`);
     this.#witness.disrupts(this, undefined);
     const next = this.nextKernel;
     const defect = this.#witness.defects.get(next);

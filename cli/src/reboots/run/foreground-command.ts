@@ -1,0 +1,48 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import type { Writable } from 'node:stream';
+import { isatty } from 'node:tty';
+import { signalCode } from '../../framework/child-process.ts';
+import type { Io } from '../../framework/index.ts';
+
+/** Waits for a line on descriptor 3, and exits without running the command if lockstep dies first. */
+const gate = 'read -r _ <&3 && exec "$@" 3<&-';
+
+/**
+ * Runs a command in lockstep's own process group, so that it keeps the controlling terminal.
+ * @param beforeStart receives the command's process ID. The command starts once this resolves.
+ */
+export async function runInForeground(
+  io: Io,
+  command: readonly string[],
+  beforeStart: (pid: number) => Promise<void>,
+): Promise<{ readonly exitCode: number; readonly error?: string }> {
+  const child = spawn('/bin/sh', ['-c', gate, 'lockstep', ...command], {
+    env: { ...io.env },
+    stdio: ['inherit', 'inherit', 'inherit', 'pipe'],
+  });
+  const hasTerminal = [0, 1, 2].some((fd) => isatty(fd));
+  const release = io.onStop(
+    (signal) => {
+      // The terminal has already sent these to the whole process group.
+      if (!hasTerminal || (signal !== 'SIGINT' && signal !== 'SIGQUIT')) child.kill(signal);
+    },
+    ['SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGHUP'],
+  );
+  const opener = (child.stdio[3] as Writable).on('error', () => {});
+  try {
+    await once(child, 'spawn');
+    const exited = once(child, 'exit');
+    await beforeStart(Number(child.pid));
+    opener.write('\n');
+    const [exitCode, signal] = await exited;
+    if (signal !== null)
+      return { exitCode: signalCode(signal), error: `the command was killed by ${signal}` };
+    return exitCode === 0
+      ? { exitCode }
+      : { exitCode, error: `the command exited with code ${exitCode}` };
+  } finally {
+    opener.destroy();
+    release();
+  }
+}

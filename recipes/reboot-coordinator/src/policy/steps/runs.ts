@@ -1,0 +1,143 @@
+/**
+ * The steps of `lockstep reboot run`. A run goes through the same phases as a reboot, except that a
+ * local command takes the place of `rebooting`. A failed host runs it in the slot that it holds.
+ */
+import {
+  holdsSlot,
+  isRun,
+  type RegisteredHost,
+  type Request,
+  requestOf,
+  slotOf,
+} from '../records/phases.ts';
+import type { BackendReport, LastRun, RunRequest } from '../records/records.ts';
+import { encodeRequest, runReasonPrefix, withoutRun } from '../records/stored-host.ts';
+import { withClockResumed } from './healthy-time.ts';
+import { latestReport } from './requests.ts';
+import { nextPhase, requireApproval, requireSlot } from './slots.ts';
+import type { Step } from './step.ts';
+
+export interface RunIdentity {
+  readonly id: string;
+  /** The program and who started it, for display only. */
+  readonly label: string;
+}
+
+interface WantedRun extends RunIdentity, Pick<RunRequest, 'hotfix' | 'session'> {
+  /** When the run started waiting. */
+  readonly since: number;
+  readonly backends: BackendReport | undefined;
+}
+
+/** Requests a slot for a run, setting aside any reboot request. Returns undefined if nothing changes. */
+export function requestRun(host: RegisteredHost, wanted: WantedRun): Step | undefined {
+  if (holdsSlot(host.phase)) return undefined;
+  const { id, label, hotfix, since, session } = wanted;
+  const was = requestOf(host.phase)?.run?.id === id ? requestOf(host.phase) : undefined;
+  const backends = latestReport(was?.backends, wanted.backends);
+  if (was?.run?.session === session && was.run.hotfix === hotfix && was.backends === backends)
+    return undefined;
+  const before = withoutRun(host.phase);
+  const run: RunRequest = {
+    id,
+    session,
+    hotfix,
+    ...(before.kind === 'waiting' && {
+      deferred: encodeRequest(before.request),
+      waitingSince: before.since,
+    }),
+    ...(before.kind === 'failed' && { failure: before.failure }),
+  };
+  const reason = runReasonPrefix + label;
+  const request: Request = {
+    ...was,
+    at: since,
+    reason,
+    origin: 'run',
+    isAsking: true,
+    backends,
+    run,
+  };
+  return { host: { ...host, phase: { kind: 'waiting', since, request } } };
+}
+
+/** Withdraws a run that has not started to drain. */
+export function withdrawRun(host: RegisteredHost): Step {
+  const releases = slotOf(host.phase);
+  const kind = releases && 'given back';
+  const next = { ...host, phase: withoutRun(host.phase) };
+  return { host: next, kind, reason: 'the run was canceled', releases };
+}
+
+/** Returns whether the host has failed in its slot, and has no reboot or installation ahead. */
+export function canRunInOwnSlot({ phase }: RegisteredHost): boolean {
+  return phase.kind === 'broken' || (phase.kind === 'overdue' && phase.step === 'verifying');
+}
+
+/** Clears a run to start its command. Must be written before the command starts. */
+export function markRunning(
+  host: RegisteredHost,
+  grant: string,
+  { id, label }: RunIdentity,
+  at: number,
+): Step {
+  const was = canRunInOwnSlot(host)
+    ? requireSlot(host, grant)
+    : nextPhase(requireApproval(host, grant, at), { kind: 'draining', wait: undefined }, at);
+  const phase = { ...was, slot: { ...was.slot, isRunning: true } };
+  const lastRun = { id, grant, failedAt: host.lastRun?.failedAt };
+  return { host: { ...host, phase, lastRun }, kind: 'running', reason: runReasonPrefix + label };
+}
+
+/** @param error why the command failed, if it did. */
+export function markExited(
+  host: RegisteredHost,
+  grant: string,
+  error: string | undefined,
+  at: number,
+): Step {
+  const running = requireSlot(host, grant);
+  const was = { ...running, slot: { ...running.slot, isRunning: undefined } };
+  const phase = canRunInOwnSlot(host) ? was : nextPhase(was, { kind: 'verifying' }, at);
+  const next = error === undefined ? host : withRunResult(host, { error, failedAt: at });
+  return { host: { ...next, phase }, kind: 'verifying', reason: error };
+}
+
+/** Returns whether a command has run in the host's current slot, and has yet to be verified. */
+export function hasUnverifiedRun({ phase, lastRun }: RegisteredHost): boolean {
+  return holdsSlot(phase) && lastRun?.grant === phase.slot.id && lastRun.isHealthy === undefined;
+}
+
+export function withRunResult(
+  host: RegisteredHost,
+  result: Pick<LastRun, 'error' | 'isHealthy' | 'failedAt'>,
+): RegisteredHost {
+  const { lastRun } = host;
+  return lastRun && hasUnverifiedRun(host) ? { ...host, lastRun: { ...lastRun, ...result } } : host;
+}
+
+/** The host keeps its slot. If it had already failed a reboot, that failure stays on record. */
+export function markRunFailed(host: RegisteredHost, grant: string, why: string, at: number): Step {
+  const was = requireSlot(host, grant);
+  const reason = `it is unhealthy after a run: ${why}`;
+  const phase = isRun(was) ? nextPhase(was, { kind: 'broken', failure: { at, reason } }, at) : was;
+  const next = withRunResult(host, { isHealthy: false, failedAt: at });
+  return { host: { ...next, phase }, kind: 'failed', reason };
+}
+
+/** Releases the slot of a run whose host is back in service. */
+export function markRunDone(host: RegisteredHost, grant: string, at: number): Step {
+  const was = requireSlot(host, grant);
+  const before = withoutRun(was);
+  // After a reboot inside the command, the next poll finds out whether another one is needed.
+  const isKept = before.kind !== 'idle' && host.bootId === was.slot.bootId;
+  const phase = isKept ? before : ({ kind: 'done', since: at, lastFailure: undefined } as const);
+  const error = host.lastRun?.grant === grant ? host.lastRun.error : undefined;
+  const reason = error === undefined ? was.request.reason : `${was.request.reason}; ${error}`;
+  return {
+    host: { ...withClockResumed(host, at), phase },
+    kind: 'done',
+    reason,
+    releases: was.slot,
+  };
+}
