@@ -7,6 +7,7 @@ import { PolicyError } from '../../policy/policy-error.ts';
 import { httpRequest, isSuccess, reasonOf } from '../http-request.ts';
 import { type AlertFilter, alertsCheck, parseAlertFilter } from './alerts.ts';
 import { oneLine } from './format-text.ts';
+import { isPlannedRestart, restartProperties } from './planned-restarts.ts';
 import {
   failureOf,
   ranToCompletion,
@@ -14,6 +15,7 @@ import {
   runShell,
   withoutCredentials,
 } from './shell-command.ts';
+import { showUnits } from './systemd.ts';
 
 /** A health check of a host. `text` is the check as configured. */
 export type Check =
@@ -167,9 +169,14 @@ async function unitCheck(unit: string, context: CheckContext): Promise<CheckResu
   const end = await runProgram(words, { ...context, graceMs: commandGraceMs });
   if (end.code === 0) return passed;
   const state = oneLine(end.output, 100);
-  return end.code === undefined || state === ''
-    ? cannotTell(failureOf(end))
-    : failed(`is ${state}`);
+  if (end.code === undefined || state === '') return cannotTell(failureOf(end));
+  if (state !== 'activating' && state !== 'deactivating') return failed(`is ${state}`);
+  return withTimeout(context, async (signal) => {
+    const query = { env: context.env, signal };
+    const shown = await showUnits([unit], restartProperties, query);
+    const [found] = 'value' in shown ? shown.value : [];
+    return found && (await isPlannedRestart(found, query)) ? passed : failed(`is ${state}`);
+  });
 }
 
 async function commandCheck(line: string, context: CheckContext): Promise<CheckResult> {

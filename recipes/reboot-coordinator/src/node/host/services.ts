@@ -4,30 +4,21 @@
  */
 import type { CheckResult, Services } from '../../agent/host.ts';
 import { namesText } from './format-text.ts';
+import { isPlannedRestart, restartProperties, settleMs } from './planned-restarts.ts';
 import { type SystemContext, showUnits, type Unit } from './systemd.ts';
 
 const properties = [
-  'Id',
+  ...restartProperties,
   'LoadState',
   'UnitFileState',
   'WantedBy',
   'RequiredBy',
-  'ActiveState',
-  'SubState',
-  'Result',
   'Type',
-  'Restart',
   'TriggeredBy',
   'BusName',
-  'NRestarts',
-  'ActiveEnterTimestampMonotonic',
   'ExecMainCode',
 ];
 
-/**
- * How long a restarted service must stay up to count as running. Otherwise a crash loop would pass.
- */
-const settleMs = 15_000;
 /** The value of `ExecMainCode` for a process that exited rather than being killed. */
 const exited = '1';
 
@@ -36,7 +27,9 @@ export async function runningServices(context: SystemContext): Promise<Services>
   const units = await showUnits(['*.service'], properties, context);
   if ('fault' in units) return units;
   if (units.value.length === 0) return { fault: 'systemctl show listed no services' };
-  const running = units.value.filter((unit) => startsAtBoot(unit) && isRunning(unit));
+  const running: Unit[] = [];
+  for (const unit of units.value.filter((one) => startsAtBoot(one) && one.LoadState === 'loaded'))
+    if (isRunning(unit) || (await isPlannedRestart(unit, context))) running.push(unit);
   return { names: running.flatMap((unit) => unit.Id ?? []).sort() };
 }
 
@@ -49,8 +42,12 @@ export async function checkServices(
     const fault = 'fault' in units ? units.fault : 'systemctl show printed nothing';
     return { isGreen: false, why: `cannot determine whether the services are running: ${fault}` };
   }
+  const faults: string[] = [];
   // An update may have removed a service, and an operator may have disabled it.
-  const faults = units.value.filter(isEnabled).flatMap((unit) => faultOf(unit) ?? []);
+  for (const unit of units.value.filter(isEnabled)) {
+    const fault = faultOf(unit);
+    if (fault !== undefined && !(await isPlannedRestart(unit, context))) faults.push(fault);
+  }
   if (faults.length === 0) return { isGreen: true };
   const advice = 'start them, or disable any that are not needed';
   return {
@@ -72,7 +69,6 @@ function startsAtBoot(unit: Unit): boolean {
 }
 
 function isRunning(unit: Unit): boolean {
-  if (unit.LoadState !== 'loaded') return false;
   if (unit.Type === 'oneshot') return unit.ActiveState === 'active';
   return unit.SubState === 'running' && !hasJustRestarted(unit);
 }

@@ -27,6 +27,7 @@ function systemd(t: TestContext, options: LinuxHostOptions = {}) {
   root.write('run/systemd/system/.keep');
   root.write('list-jobs');
   root.program('systemctl', `cat "${root.path}/$1"`);
+  root.program('journalctl', `cat "${root.path}/journal"`);
   const show = (...units: object[]) => {
     const lines = (unit: object) =>
       Object.entries({ ...daemon, ...unit }).map((pair) => `${pair.join('=')}\n`);
@@ -102,6 +103,68 @@ for (const [what, unit, isGreen] of [
     const result = await host.checkServices(['web.service'], signal);
     assert.equal(result.isGreen, isGreen);
     if (!result.isGreen) assert.match(result.why, /no longer running: web\.service \(/);
+  });
+}
+
+// The run ends in the far future, so that the restart is recent however slowly the test runs.
+const at = (seconds: number) => String(9e14 + seconds * 1e6);
+const entry = (id: string, seconds: number, result?: string) =>
+  JSON.stringify({ MESSAGE_ID: id, __MONOTONIC_TIMESTAMP: at(seconds), UNIT_RESULT: result });
+const started = (seconds: number) => entry('39f53479d3a045ac8e11786248231fbf', seconds);
+const succeeded = (seconds: number) => entry('7ad2d189f7e94e70a38c781354912448', seconds);
+const failed = (seconds: number, result = 'exit-code') =>
+  entry('d9b373ed55a64feb8242e02dbe79a49c', seconds, result);
+const waiting = {
+  ...{ Restart: 'always', NRestarts: '1', ActiveState: 'activating', SubState: 'auto-restart' },
+  ExecMainStartTimestampMonotonic: at(0),
+  ActiveEnterTimestampMonotonic: at(0),
+  ActiveExitTimestampMonotonic: at(15),
+};
+const stopping = { ...waiting, ActiveState: 'deactivating', SubState: 'stop-post' };
+const starting = { ...waiting, SubState: 'start-pre' };
+const back = { ...waiting, ActiveState: 'active', SubState: 'running' };
+const limited = { RuntimeMaxUSec: '15s' };
+const timedOut = { ...waiting, Result: 'timeout' };
+for (const [what, unit, journal, isGreen] of [
+  ['waits after a complete run', waiting, [], true],
+  ['waits after a short run', { ...waiting, ActiveExitTimestampMonotonic: at(14) }, [], false],
+  ['waits after a crash', { ...waiting, Result: 'signal' }, [], false],
+  ['waits after its time limit', { ...timedOut, ...limited }, [], true],
+  ['waits after another timeout', timedOut, [], false],
+  [
+    'waits after a start that timed out',
+    { ...timedOut, ...limited, ExecMainStartTimestampMonotonic: at(16) },
+    [],
+    false,
+  ],
+  ['cleans up after a complete run', stopping, [], true],
+  ['is being stopped', { ...stopping, Job: '7' }, [], false],
+  ['was stopped', { ...waiting, ...ended }, [started(0), succeeded(15)], false],
+  ['starts after a complete run', starting, [started(0), succeeded(15)], true],
+  ['starts after a failed start', starting, [started(0), succeeded(15), failed(40)], false],
+  ['is back after a complete run', back, [started(0), succeeded(15), started(16)], true],
+  [
+    'is back after its time limit',
+    { ...back, ...limited },
+    [started(0), failed(15, 'timeout'), started(16)],
+    true,
+  ],
+  ['is back after a short run', back, [started(1), succeeded(15), started(16)], false],
+  ['is back after a long run and a crash', back, [started(-600), failed(15), started(16)], false],
+  ['is back after the journal was rotated', back, [succeeded(15), started(16)], true],
+  ['is back after a run that was not logged', back, [started(-60), succeeded(0)], false],
+  ['is back without a journal', back, [], false],
+] as const) {
+  test(`a restarting service that ${what} is ${isGreen ? 'healthy' : 'unhealthy'}`, async (t) => {
+    const { root, show, host } = systemd(t);
+    show(unit);
+    root.write('journal', journal.join('\n'));
+    assert.equal((await host.checkServices(['web.service'], signal)).isGreen, isGreen);
+    assert.deepEqual(await host.services(signal), { names: isGreen ? ['web.service'] : [] });
+    if (unit.ActiveState === 'active') return;
+    root.write('is-active', unit.ActiveState);
+    root.program('systemctl', `cat "${root.path}/$1"; [ $1 != is-active ]`);
+    assert.equal((await host.check(['unit:web'], signal)).isGreen, isGreen);
   });
 }
 

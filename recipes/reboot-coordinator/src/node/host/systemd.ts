@@ -11,6 +11,8 @@ export interface SystemContext {
   readonly signal: AbortSignal;
 }
 
+export type QueryContext = Omit<SystemContext, 'root'>;
+
 /** A program's output, or why it failed. */
 export type QueryResult<Value> = { readonly value: Value } | { readonly fault: string };
 
@@ -31,7 +33,7 @@ export async function hasSystemd({ root, env }: Omit<SystemContext, 'signal'>): 
 /** Runs a systemd tool and returns its full output, without colors or truncated columns. */
 export async function querySystemd(
   words: readonly string[],
-  { env, signal }: SystemContext,
+  { env, signal }: QueryContext,
 ): Promise<QueryResult<string>> {
   const plain = { ...env, LC_ALL: 'C', SYSTEMD_COLORS: '0', SYSTEMD_PAGER: '', COLUMNS: '2000' };
   const end = await runProgram(words, { env: plain, signal, timeoutMs, outputBytesMax });
@@ -43,7 +45,7 @@ export async function querySystemd(
 export async function showUnits(
   names: readonly string[],
   properties: readonly string[],
-  context: SystemContext,
+  context: QueryContext,
 ): Promise<QueryResult<readonly Unit[]>> {
   const words = ['systemctl', 'show', `--property=${properties.join()}`, '--', ...names];
   const shown = await querySystemd(words, context);
