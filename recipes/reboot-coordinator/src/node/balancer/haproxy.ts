@@ -12,6 +12,7 @@ import {
   type HostIdentity,
   isHeldByOperator,
   ownRows,
+  type RowState,
   rowName,
   rowText,
   stateOfRow,
@@ -85,9 +86,13 @@ export class Haproxy implements Balancer {
     const view = await (isDecisive ? this.#read(signal) : this.#recent(signal));
     if (view.kind !== 'seen') return { isGreen: false, why: view.why };
     const shared = view.rows.filter((row) => row.shared.length > 0);
-    const rows = shared.length > 0 ? shared : view.rows;
+    const rows = withoutStandbys(shared.length > 0 ? shared : view.rows);
     const result = failIfAny(rows.filter((row) => stateOfRow(row) !== 'serving'));
-    return rows.some(isHeldByOperator) ? { ...result, isHeld: true } : result;
+    // A disabled standby doesn't excuse the failure of the row that should be serving.
+    const isHeld = rows.some(
+      (row) => isHeldByOperator(row) && statesInBackend(row, rows).every((one) => one === 'held'),
+    );
+    return isHeld ? { ...result, isHeld: true } : result;
   }
 
   /**
@@ -107,7 +112,7 @@ export class Haproxy implements Balancer {
   #whyUndrainable(view: StatsView): string | undefined {
     const { drainMethod } = this.#options;
     if (view.kind !== 'seen') return view.why;
-    const rows = view.rows.filter((row) => this.#mustDrain(row));
+    const rows = withoutStandbys(view.rows).filter((row) => this.#mustDrain(row));
     if (drainMethod.by === 'nothing' && rows.length > 0)
       return 'the agent has no way to take this host out of rotation in HAProxy; start it with --serves';
     if (drainMethod.by !== 'agent-check') return undefined;
@@ -256,6 +261,17 @@ export class Haproxy implements Balancer {
     const needing = backendsIn(view).filter(({ spares, isUsed }) => isUsed && spares === 0);
     return [this.#whyUndrainable(view), ...needing.map(({ name }) => name)].join();
   }
+}
+
+/** Omits the disabled rows of backends in which the host serves anyway, as in blue/green deploys. */
+function withoutStandbys(rows: readonly OwnRow[]): OwnRow[] {
+  return rows.filter(
+    (row) => stateOfRow(row) !== 'held' || !statesInBackend(row, rows).includes('serving'),
+  );
+}
+
+function statesInBackend({ at, backend }: OwnRow, rows: readonly OwnRow[]): RowState[] {
+  return rows.filter((row) => row.at === at && row.backend === backend).map(stateOfRow);
 }
 
 function backendsIn(view: StatsView): Backend[] {

@@ -195,6 +195,31 @@ describe('a host with a stats page', () => {
     assert.match((await service.drain(signal, onWait)).why, /is still sending requests to api\/a$/);
   });
 
+  for (const standby of [{ status: 'MAINT', agent: '' }, { status: 'DRAIN' }, { weight: 0 }]) {
+    test(`is judged by its serving row if its other row has ${JSON.stringify(standby)}`, async () => {
+      const { world, service, row } = hostWithPage();
+      const green = { ...row(), name: 'a.green', address: { host: '10.0.1.1', port: 8081 } };
+      world.otherRows = [
+        { ...green, ...standby },
+        { ...row(), name: 'b', address: undefined },
+      ];
+      for (const [status, expected] of [
+        ['DOWN', [false, false]],
+        ['MAINT', [false, true]],
+        ['UP', [true, false]],
+      ]) {
+        world.row = { status };
+        const { isGreen, isHeld = false } = await service.rotation(signal, true);
+        assert.deepEqual([isGreen, isHeld], expected, status);
+      }
+      assert.equal(await service.obstacle(signal), undefined);
+      assert.deepEqual(await service.drain(signal, onWait), done);
+      await service.undrain(signal);
+      world.otherRows[0] = { ...green, status: 'DOWN' };
+      assert.match((await service.rotation(signal, true)).why, /web\/a.green DOWN/);
+    });
+  }
+
   test('is the last server of a backend, unless it has always been alone', async () => {
     const { world, service, row } = hostWithPage();
     const other = { ...row(), name: 'b', address: { host: '10.0.1.2', port: 8080 } };
