@@ -63,6 +63,12 @@ test('runShell returns only the first and the last 4 KiB of the output', async (
   assert.ok(both.outputTail.endsWith('line 39999\n') && both.outputTail.length === 4096);
 });
 
+test('failureOf keeps the error that follows a long banner', async () => {
+  const banner = 'yes Checking if system is running on battery is skipped. | head -n 30';
+  const why = failureOf(await runShell(`${banner}; echo E: broken packages; exit 1`, patient));
+  assert.match(why, /^exit code 1: ….{300,400}E: broken packages$/);
+});
+
 test('failureOf removes control characters from the output', async () => {
   const end = await runShell("printf 'a\\033[31mred\\tb\\nc' >&2; exit 1", patient);
   assert.equal(failureOf(end), 'exit code 1: a [31mred b c');

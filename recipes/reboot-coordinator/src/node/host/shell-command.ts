@@ -3,7 +3,7 @@ import { delimiter, join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { type Exit, exitText, killedMsMax, ProcessGroup } from '@lockstep/client/internal/node';
 import { durationText } from '../../policy/duration-text.ts';
-import { oneLine } from './format-text.ts';
+import { lineEnd, oneLine } from './format-text.ts';
 
 export interface CommandOptions {
   readonly env?: NodeJS.ProcessEnv | undefined;
@@ -91,7 +91,7 @@ export async function runProgram(
 
 /** Returns the reason of a failure on one line: how the command ended, and its last output. */
 export function failureOf({ how, outputTail }: CommandResult): string {
-  const lastOutput = oneLine(outputTail, 500);
+  const lastOutput = lineEnd(outputTail, 400);
   return lastOutput === '' ? how : `${how}: ${lastOutput}`;
 }
 
