@@ -222,3 +222,21 @@ test('a long drain in another backend holds up no host', async (t) => {
   await fleet.pass(200_000);
   assert.deepEqual([chat.running, web.running], ['v1', 'v2']);
 });
+
+test('a host that returned its slot over an unreachable stats page names that page once', async (t) => {
+  const { fleet, machines } = await startBackend(t, ['web', 'web']);
+  const [host] = machines;
+  const page = 'cannot read http://10.0.0.1:8404/';
+  Object.assign(host, { backends: async () => ({ fault: `${page}: socket hang up` }) });
+  host.habits.installed = 'v2';
+  const mentions = async () => {
+    await fleet.pass(60_000);
+    const { whyNot } = await fleet.host('host-0');
+    assert.ok(whyNot.some(({ message }) => message.startsWith('on the last attempt')));
+    return whyNot.flatMap(({ kind, message }) => (message.includes(page) ? kind : []));
+  };
+  assert.deepEqual(await mentions(), ['later']);
+  host.habits.obstacle = { cause: 'no-balancer', why: `${page}: no response within 5 s` };
+  Object.assign(host, { inRotation: async () => ({ isGreen: false, why: `${page}: HTTP 503` }) });
+  assert.deepEqual(await mentions(), ['red']);
+});

@@ -136,18 +136,26 @@ export function unhealthy({
   return withRemedy(lastingReason('red', `a check is failing (${health.why})`), remedy);
 }
 
+/** Ignores the detail after the colon, since two attempts to read a stats page may fail differently. */
+function repeatsHealth(text: string, what: HostOnlyContext): boolean {
+  const subject = unhealthy(what)?.message.split(': ')[0];
+  return subject !== undefined && text.split(': ').includes(subject);
+}
+
 export function obstacle(what: HostOnlyContext): Block | undefined {
   const { why } = obstacleOf(what.host.record) ?? {};
   // An unreachable stats page also makes the host count as down.
-  if (why === undefined || why === unhealthy(what)?.message) return undefined;
+  if (why === undefined || repeatsHealth(why, what)) return undefined;
   return { kind: 'later', message: why };
 }
 
-export function retryPause({ host, now }: HostOnlyContext): Block | undefined {
+export function retryPause(what: HostOnlyContext): Block | undefined {
+  const { host, now } = what;
   const until = notBeforeOf(host);
   if (until === undefined || until <= now) return undefined;
-  const { gaveBack = 'it returned its slot' } = requestOf(host.phase) ?? {};
-  return { kind: 'later', message: `on the last attempt, ${gaveBack}`, until };
+  const { gaveBack } = requestOf(host.phase) ?? {};
+  const why = gaveBack && !repeatsHealth(gaveBack, what) ? gaveBack : 'it returned its slot';
+  return { kind: 'later', message: `on the last attempt, ${why}`, until };
 }
 
 /**
