@@ -22,3 +22,10 @@ export function parseForOption(length: string | undefined): { readonly forMs?: n
   }
   return { forMs: durationMs(length, '--for') };
 }
+
+export function portOf(text: string, option: string): number {
+  const port = /^\d{1,5}$/.test(text) ? Number(text) : 0;
+  if (port === 0 || port >= 2 ** 16)
+    throw new UsageError(`${option} is "${text}"; use a port from 1 to 65535`);
+  return port;
+}

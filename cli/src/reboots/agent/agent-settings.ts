@@ -11,6 +11,7 @@ import { LinuxHost, type LinuxHostOptions, parseSource } from '@lockstep/reboot-
 import { PolicyError } from '@lockstep/reboot-coordinator/policy';
 import { durationMs, UsageError } from '../../framework/index.ts';
 import { labelsOf } from '../labels.ts';
+import { portOf } from '../option-values.ts';
 import { orUsageError } from '../usage-errors.ts';
 import type { AgentOptions } from './agent-options.ts';
 
@@ -102,9 +103,7 @@ function healthPortOf({ healthPort, balancerDelay, serves }: AgentOptions): Linu
     return {};
   }
   if (serves === undefined) throw new UsageError('--health-port requires --serves');
-  const port = /^\d{1,5}$/.test(healthPort) ? Number(healthPort) : 0;
-  if (port === 0 || port >= 2 ** 16)
-    throw new UsageError(`--health-port is "${healthPort}"; use a port from 1 to 65535`);
+  const port = portOf(healthPort, '--health-port');
   if (port === orUsageError(() => servedAddress(serves), '--serves').port)
     throw new UsageError(
       "--health-port is the same as the service's port; the agent needs a free port",

@@ -1,7 +1,6 @@
 import { type Client, DeniedError } from '@lockstep/client';
 import { LinkedController } from '@lockstep/client/internal/base';
 import { Agent, coordinate } from '@lockstep/reboot-coordinator';
-import { utcTime } from '@lockstep/reboot-coordinator/internal/description';
 import {
   findLocalMember,
   previewAgent,
@@ -18,7 +17,6 @@ import {
   type Answer,
   type Context,
   exitCodes,
-  formatAnswer,
   printableText,
   show,
   untilStopped,
@@ -31,6 +29,7 @@ import { pathsBelow } from '../../setup/paths.ts';
 import { SystemdNotifications } from '../../systemd/notifications.ts';
 import { closeWithoutStore } from '../close-without-store.ts';
 import { deduplicateLog } from '../deduplicate-log.ts';
+import { printEvent } from '../print-event.ts';
 import { type AgentOptions, stateDirDefault } from './agent-options.ts';
 import { type AgentSettings, agentSettings } from './agent-settings.ts';
 import { optionWarnings, storeWarnings } from './agent-warnings.ts';
@@ -210,9 +209,3 @@ async function run(context: Context, parts: AgentParts, signal: AbortSignal): Pr
 }
 
 const cannotCoordinate = `this agent's user does not have permission to grant slots; start the agent with --no-coordinate and run "lockstep reboot serve"`;
-
-function printEvent(context: Context, event: string): void {
-  const at = Date.now();
-  const line = `${utcTime(at)}  ${printableText(event)}\n`;
-  context.io.stdout.write(formatAnswer(context, { json: { at, event }, text: line }));
-}
