@@ -11,6 +11,7 @@ const files = [
   'packaging/linux/lockstep.service',
   'packaging/linux/member.yaml',
   'packaging/linux/reboot-agent.env',
+  'recipes/reboot-coordinator/systemd/lockstep-nginx.service',
   'recipes/reboot-coordinator/systemd/lockstep-reboot-agent.service',
   'recipes/reboot-coordinator/kubernetes/kubernetes-check.sh',
   'recipes/reboot-coordinator/kubernetes/kubernetes-drain.sh',

@@ -6,6 +6,7 @@ import { writeManual } from './manual.js';
 
 const units = 'usr/lib/systemd/system';
 const agentUnit = 'lockstep-reboot-agent.service';
+const nginxUnit = 'lockstep-nginx.service';
 const kubernetes = 'recipes/reboot-coordinator/kubernetes';
 
 /** Copies the files into `tree`, which stands for the root directory of the host. */
@@ -15,6 +16,7 @@ export async function writeTree(tree, executable, repository) {
     [executable, 'usr/bin/lockstep', 0o755],
     ['packaging/linux/lockstep.service', `${units}/lockstep.service`, 0o644],
     [`recipes/reboot-coordinator/systemd/${agentUnit}`, `${units}/${agentUnit}`, 0o644],
+    [`recipes/reboot-coordinator/systemd/${nginxUnit}`, `${units}/${nginxUnit}`, 0o644],
     [`${kubernetes}/kubernetes-check.sh`, 'usr/share/lockstep/kubernetes-check.sh', 0o755],
     [`${kubernetes}/kubernetes-drain.sh`, 'usr/share/lockstep/kubernetes-drain.sh', 0o755],
     [`${kubernetes}/kubernetes-undrain.sh`, 'usr/share/lockstep/kubernetes-undrain.sh', 0o755],

@@ -24,6 +24,7 @@ cp -a %{tree}/. %{buildroot}
 /usr/bin/lockstep
 /usr/lib/systemd/system/lockstep.service
 /usr/lib/systemd/system/lockstep-reboot-agent.service
+/usr/lib/systemd/system/lockstep-nginx.service
 /usr/share/lockstep
 %dir /etc/lockstep
 %config(noreplace) /etc/lockstep/member.yaml
@@ -47,6 +48,7 @@ if [ -d /run/systemd/system ]; then
   systemctl daemon-reload
   # The reboot agent keeps running, see packaging/deb/postinst.
   if [ "$1" -gt 1 ]; then systemctl try-restart lockstep.service; fi
+  if [ "$1" -gt 1 ]; then systemctl try-restart --no-block lockstep-nginx.service; fi
 fi
 if [ "$1" -eq 1 ]; then
   echo 'To set up a secure cluster, run this on one host: lockstep member init'
@@ -59,7 +61,7 @@ if [ "$1" -eq 0 ] && [ -d /run/systemd/system ]; then
     echo 'The fleet will treat this host as down until you run this on another host:'
     echo "  lockstep reboot decommission $(uname -n)"
   fi
-  systemctl disable --now lockstep.service lockstep-reboot-agent.service
+  systemctl disable --now lockstep.service lockstep-reboot-agent.service lockstep-nginx.service
 fi
 
 %postun

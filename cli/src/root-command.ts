@@ -154,7 +154,10 @@ function usesLocalAccess(
   options: Partial<GlobalOptions>,
   env: Io['env'],
 ): boolean {
-  if (group !== 'reboot' || ['init', 'join', 'fleetlock', 'end-trial-boots'].includes(command))
+  if (
+    group !== 'reboot' ||
+    ['init', 'join', 'nginx', 'fleetlock', 'end-trial-boots'].includes(command)
+  )
     return false;
   const isSet = (name: string): boolean =>
     /^LOCKSTEP_(ENDPOINTS|DISCOVERY_SRV|USER|CACERT|CERT)$/.test(name) && Boolean(env[name]);

@@ -67,6 +67,7 @@ put_settings 644 member.yaml /etc/lockstep/member.yaml
 put_settings 600 reboot-agent.env /etc/lockstep/reboot-agent.env
 sed 's|/usr/bin/|/usr/local/bin/|' lockstep.service | put 644 - /etc/systemd/system/lockstep.service
 put 644 lockstep-reboot-agent.service /etc/systemd/system/lockstep-reboot-agent.service
+put 644 lockstep-nginx.service /etc/systemd/system/lockstep-nginx.service
 put 755 kubernetes-check.sh /usr/local/share/lockstep/kubernetes-check.sh
 put 755 kubernetes-drain.sh /usr/local/share/lockstep/kubernetes-drain.sh
 put 755 kubernetes-undrain.sh /usr/local/share/lockstep/kubernetes-undrain.sh
@@ -76,8 +77,9 @@ if ! getent passwd lockstep >/dev/null; then
 fi
 if [ -d /run/systemd/system ]; then
   systemctl daemon-reload
-  # Restarts the member only if it is running.
+  # Restarts each service only if it is running.
   systemctl try-restart lockstep.service
+  systemctl try-restart --no-block lockstep-nginx.service
 fi
 echo
 echo 'To set up a secure cluster, run this on one host: lockstep member init'

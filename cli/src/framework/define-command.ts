@@ -74,7 +74,7 @@ type ParsedArgs<Usage, Rows, Options> = OperandsOf<Usage, Rows> & OptionsOf<Opti
 
 type OperandsOf<Words, Rows> = Words extends `${infer First} ${infer Rest}`
   ? OperandsOf<First, Rows> & OperandsOf<Rest, Rows>
-  : Words extends `[${infer Name}...]`
+  : Words extends `[${infer Name}...]` | `<${infer Name}...>`
     ? Record<Name, readonly string[]>
     : Words extends `[${infer Name}]`
       ? Record<Name, string | undefined>

@@ -5,6 +5,7 @@ import { fleetlock } from './fleetlock/fleetlock.ts';
 import { serve } from './fleetlock/serve.ts';
 import { history } from './history.ts';
 import { importCommand } from './import.ts';
+import { nginx } from './nginx/nginx.ts';
 import { operatorCommands } from './operator-commands.ts';
 import { fleet, groups } from './policies/policies.ts';
 import { run } from './run/run.ts';
@@ -24,6 +25,14 @@ export const reboot = group({
     'Set policies:': [groups, fleet],
     'Inspect:': [...statusCommands, history],
     'Intervene:': [run, ...operatorCommands],
-    'Run agents and servers:': [agent, agentRole, endTrialBoots, serve, fleetlock, importCommand],
+    'Run agents and servers:': [
+      agent,
+      nginx,
+      agentRole,
+      endTrialBoots,
+      serve,
+      fleetlock,
+      importCommand,
+    ],
   },
 });

@@ -174,6 +174,9 @@ export const invalidRebootUsage: Readonly<Record<string, readonly InvalidUsage[]
     ],
     ['lockstep-join-H4sIAAAA', /^lockstep: the token is truncated or corrupt;/],
   ],
+  'reboot nginx': [
+    ['web.servers --health-port 0', '--health-port is "0"; use a port from 1 to 65535'],
+  ],
   'reboot end-trial-boots': [['now', 'end-trial-boots takes no arguments']],
   'reboot agent-role': [
     ['', "missing required argument 'host'"],

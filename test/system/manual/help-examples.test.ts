@@ -36,6 +36,7 @@ const changeTheMachine = [
   'member join',
   'reboot end-trial-boots',
   'reboot run',
+  'reboot nginx',
 ];
 
 const stoppedMember = [

@@ -142,7 +142,11 @@ exit 1
 
   test('systemd accepts the units', { skip: noAnalyze }, async () => {
     const names = readdirSync(units).sort();
-    assert.deepEqual(names, ['lockstep-reboot-agent.service', 'lockstep.service']);
+    assert.deepEqual(names, [
+      'lockstep-nginx.service',
+      'lockstep-reboot-agent.service',
+      'lockstep.service',
+    ]);
     const checked = join(work, 'units');
     for (const name of names) {
       // systemd-analyze requires that the command exists.
@@ -154,7 +158,7 @@ exit 1
     assert.equal(stderr, '');
   });
 
-  test('the journal names both services "lockstep"', () => {
+  test('the journal names all services "lockstep"', () => {
     for (const name of readdirSync(units)) {
       const text = readFileSync(join(units, name), 'utf8');
       const [, program = ''] = /^ExecStart=(\S+)/m.exec(text) ?? [];
@@ -218,6 +222,7 @@ exit 1
       'kubernetes-undrain.sh',
       'licenses',
       'lockstep',
+      'lockstep-nginx.service',
       'lockstep-reboot-agent.service',
       'lockstep.service',
       'manual',

@@ -373,7 +373,9 @@ function answerOf(
       ...fleetLines(plan, found),
       ...pathList('wrote:', written),
       '',
-      'HAProxy needs these lines. For any other load balancer, pass --health-port to join instead.',
+      'For nginx, Caddy, Traefik or a cloud load balancer, pass --health-port 8081 to join.',
+      'nginx also needs lockstep-nginx.service on its host; see "lockstep reboot nginx --help".',
+      'HAProxy needs these lines:',
       ...haproxyLines(agentCheckPort, pages),
       ...(pages.length === 0
         ? [

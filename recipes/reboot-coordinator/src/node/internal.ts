@@ -19,6 +19,7 @@ export {
   readMachineId,
 } from './host/machine-id.ts';
 export * from './http-request.ts';
+export { NginxPoller } from './nginx/poller.ts';
 export { RunCaller } from './runs/run-caller.ts';
 export {
   RebootServer,

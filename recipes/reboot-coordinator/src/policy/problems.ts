@@ -132,7 +132,7 @@ function unseenBalancerOf({ name, policy, hosts }: FleetGroup): GroupProblem | u
     const command = `lockstep reboot groups set ${name} --balancer http://HAPROXY:8404/`;
     return problem(unseen, `enable HAProxy's stats page, then run: ${command}`);
   }
-  return askedBy('http') && problem(unseen);
+  return askedBy('http') && problem(`except with nginx, ${unseen}`);
 }
 
 /** Returns what is wrong with a fleet as a whole. */

@@ -1,6 +1,6 @@
 /**
- * Responds to HTTP health checks from load balancers. The agent can't see their state, so it waits
- * long enough for them to have reacted.
+ * Responds to HTTP health checks from load balancers. `lockstep reboot nginx` reports what it has
+ * applied. The agent can't see the state of the others, so it waits long enough for them to react.
  */
 import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
@@ -8,6 +8,8 @@ import type { CheckResult, OnWait, Rotation } from '../../agent/host.ts';
 import { durationText } from '../../policy/duration-text.ts';
 import { type Balancer, type PollClock, pollUntil } from './balancer.ts';
 import { plainAddress } from './connections.ts';
+import { NginxConfirmations, type Poll } from './nginx-confirmations.ts';
+import { type HealthAnswer, parseReport, reportHeader } from './nginx-report.ts';
 
 /**
  * The longest that a common balancer needs with its defaults: AWS takes a host back after five
@@ -22,7 +24,7 @@ export interface HealthPortOptions {
   readonly isDrained: () => boolean;
   /** Checks the service. Must not need the store. */
   readonly checkService: () => Promise<CheckResult>;
-  /** Called when health checks start arriving. */
+  /** Called when health checks start arriving, or nginx becomes able or unable to drain the host. */
   readonly onProbed: () => void;
   readonly time: PollClock;
 }
@@ -38,6 +40,8 @@ interface LastAnswer {
 const silenceMsMin = 90_000;
 /** Concurrent health checks from many load balancers share one check of the service. */
 const checkCacheMs = 500;
+/** How long it takes a restarted agent to hear from every nginx. */
+const discoveryMs = 15_000;
 const socketsMax = 1_000;
 const requestMsMax = 5_000;
 
@@ -49,6 +53,9 @@ export class HealthPort implements Balancer {
   readonly #options: HealthPortOptions;
   readonly #silenceMs: number;
   readonly #startedAt: number;
+  readonly #nginx: NginxConfirmations;
+  /** When the last health check arrived that reported nothing. */
+  #plainCheckAt = Number.NEGATIVE_INFINITY;
   #answer: LastAnswer | undefined;
   #check: { readonly result: Promise<CheckResult>; usableUntil: number } | undefined;
 
@@ -56,6 +63,7 @@ export class HealthPort implements Balancer {
     this.#options = options;
     this.#silenceMs = Math.max(silenceMsMin, options.delayMs);
     this.#startedAt = options.time.now();
+    this.#nginx = new NginxConfirmations(options.time);
   }
 
   /** Answers until the signal aborts. @throws Error if the port cannot be used. */
@@ -73,7 +81,9 @@ export class HealthPort implements Balancer {
   }
 
   async #respond(response: ServerResponse): Promise<void> {
-    const { status, text } = await this.answer();
+    const report = parseReport(response.req.headers[reportHeader]);
+    const from = plainAddress(response.req.socket.remoteAddress ?? '');
+    const { status, text } = await this.answer(report && { ...report, from });
     const headers = { 'content-type': 'text/plain', 'cache-control': 'no-store' };
     response.writeHead(status, { ...headers, connection: 'close' }).end(`${text}\n`);
   }
@@ -82,7 +92,9 @@ export class HealthPort implements Balancer {
    * Returns and records the response to a health check. It has no details because the port is
    * unauthenticated.
    */
-  async answer(): Promise<{ readonly status: LastAnswer['status']; readonly text: string }> {
+  async answer(
+    poll?: Poll,
+  ): Promise<{ readonly status: LastAnswer['status']; readonly text: HealthAnswer }> {
     const { isDrained, time, onProbed } = this.#options;
     const isHealthy = !isDrained() && (await this.#cachedCheck()).isGreen;
     // The drain may have begun during the check.
@@ -90,7 +102,10 @@ export class HealthPort implements Balancer {
     const status = text === 'serving' ? 200 : 503;
     const [was, now] = [this.#recentAnswer(), time.now()];
     this.#answer = { status, firstAt: was?.status === status ? was.firstAt : now, lastAt: now };
-    if (was === undefined) onProbed();
+    const obstacle = this.#nginx.whyUndrainable();
+    if (poll === undefined) this.#plainCheckAt = now;
+    else this.#nginx.record(poll, text);
+    if (was === undefined || obstacle !== this.#nginx.whyUndrainable()) onProbed();
     return { status, text };
   }
 
@@ -118,8 +133,14 @@ export class HealthPort implements Balancer {
     return answer?.status === status && time.now() >= answer.firstAt + delayMs;
   }
 
+  #hasOnlyNginx(): boolean {
+    return this.#nginx.isPolled && this.#options.time.now() > this.#plainCheckAt + this.#silenceMs;
+  }
+
   async rotation(): Promise<Rotation> {
     const { time, delayMs } = this.#options;
+    const ofNginx = this.#nginx.rotation();
+    if (!ofNginx.isGreen || this.#hasOnlyNginx()) return ofNginx;
     if (this.#isSettledOn(200)) return { isGreen: true };
     const whyNoProbes = await this.whyUndrainable();
     if (whyNoProbes !== undefined) {
@@ -131,19 +152,33 @@ export class HealthPort implements Balancer {
   }
 
   async whyUndrainable(): Promise<string | undefined> {
-    if (this.#recentAnswer() !== undefined) return undefined;
+    const ofNginx = this.#nginx.whyUndrainable();
+    if (ofNginx !== undefined || this.#recentAnswer() !== undefined) return ofNginx;
     const { port } = this.#options;
-    return `no health checks received on port ${port}; open that port and point the load balancer's health check at it`;
+    return `no health checks received on port ${port}; open that port and point the load balancer's health check at it (for nginx, start lockstep-nginx.service on its host)`;
+  }
+
+  /** Returns why an nginx may be sending requests to this host despite the drain. */
+  whyNotDrained(): string | undefined {
+    return this.#nginx.whyNotDrained();
+  }
+
+  #isOutOfRotation(): boolean {
+    if (this.whyNotDrained() !== undefined) return false;
+    if (!this.#hasOnlyNginx()) return this.#isSettledOn(503);
+    return this.#options.time.now() >= this.#startedAt + discoveryMs;
   }
 
   async awaitDrain(signal: AbortSignal, onWait: OnWait): Promise<string | undefined> {
     const { time, delayMs } = this.#options;
     const withinMs = this.#silenceMs + delayMs;
     await onWait({
-      what: 'the load balancers to stop sending traffic (--balancer-delay)',
+      what: this.#hasOnlyNginx()
+        ? 'nginx to confirm the drain'
+        : 'the load balancers to stop sending traffic (--balancer-delay)',
       ms: withinMs,
     });
-    const isDecided = (): boolean => this.#isSettledOn(503) || this.#recentAnswer() === undefined;
+    const isDecided = (): boolean => this.#isOutOfRotation() || this.#recentAnswer() === undefined;
     // Right after an agent restart, no health check has arrived yet.
     await pollUntil(() => this.#recentAnswer() !== undefined, {
       time,
@@ -151,7 +186,8 @@ export class HealthPort implements Balancer {
       signal,
     });
     await pollUntil(isDecided, { time, withinMs, signal });
-    return this.#isSettledOn(503) ? undefined : ((await this.whyUndrainable()) ?? 'aborted');
+    if (this.#isOutOfRotation()) return undefined;
+    return this.whyNotDrained() ?? (await this.whyUndrainable()) ?? 'aborted';
   }
 }
 

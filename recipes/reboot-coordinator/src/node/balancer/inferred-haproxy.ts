@@ -90,7 +90,7 @@ export class InferredHaproxy implements Balancer {
       this.#hasHadBalancer ||= notes.has(this.#probedFlag);
     return this.#hasHadBalancer
       ? `no agent checks received on port ${port} for ${durationText(probedWithinMs)}; HAProxy is down or no longer uses this server`
-      : `no agent checks received on port ${port}; add "agent-check agent-port ${port}" to the HAProxy configuration and open that port`;
+      : `no agent checks received on port ${port}; add "agent-check agent-port ${port}" to the HAProxy configuration and open that port, or use --health-port for nginx and HTTP health checks`;
   }
 
   /** Call this before draining a host that is serving. */

@@ -307,8 +307,14 @@ export class Service {
     return undefined;
   }
 
-  #whyInUse(longLived: ReadonlySet<string>, signal: AbortSignal): Promise<string | undefined> {
-    return whyInUse(this.#watch(signal), longLived).catch((error: Error) => error.message);
+  async #whyInUse(
+    longLived: ReadonlySet<string>,
+    signal: AbortSignal,
+  ): Promise<string | undefined> {
+    const why = await whyInUse(this.#watch(signal), longLived).catch(
+      (error: Error) => error.message,
+    );
+    return why ?? this.healthPort?.whyNotDrained();
   }
 
   #watch(signal: AbortSignal): RequestWatch {

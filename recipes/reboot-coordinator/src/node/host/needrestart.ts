@@ -15,7 +15,7 @@ export const needrestartName = 'needrestart';
 export const restartServices = 'needrestart -l -r a';
 
 /** Upgrading Lockstep has its own restart sequence, and must not reboot the fleet. */
-const ownUnits = ['lockstep.service', 'lockstep-reboot-agent.service'];
+const ownUnits = ['lockstep.service', 'lockstep-reboot-agent.service', 'lockstep-nginx.service'];
 /**
  * Results expire because an operator may restart the services manually, and errors may be
  * transient.

@@ -1,0 +1,27 @@
+/** What `lockstep reboot nginx` and an agent's health port tell each other. */
+
+/** The response body, which agents have sent since 1.3. */
+export type HealthAnswer = 'serving' | 'drained' | 'the service fails';
+
+const appliedStates = ['up', 'drained', 'failing', 'disabled', 'unknown'] as const;
+
+/** A host's state in the configuration that nginx is running. `disabled`: an operator has marked it `down`. */
+export type AppliedState = (typeof appliedStates)[number];
+
+export interface NginxReport {
+  /** Distinguishes pollers that share an address. */
+  readonly id: string;
+  readonly applied: AppliedState;
+}
+
+export const reportHeader = 'lockstep-nginx';
+
+export function formatReport({ id, applied }: NginxReport): string {
+  return `${id} ${applied}`;
+}
+
+export function parseReport(header: unknown): NginxReport | undefined {
+  const [, id, state] = /^(\w{1,64}) (\S+)/.exec(typeof header === 'string' ? header : '') ?? [];
+  if (id === undefined) return undefined;
+  return { id, applied: appliedStates.find((one) => one === state) ?? 'unknown' };
+}
