@@ -67,12 +67,13 @@ export class Requests {
   readonly failures: string[] = [];
 
   /** Sends one request after another until the process exits. */
-  async send(balancer = outside, path = '/'): Promise<never> {
+  async send(balancer = outside, path = '/', init: RequestInit = {}): Promise<never> {
     for (; ; await sleep(requestPauseMs)) {
       const signal = AbortSignal.timeout(requestMsMax);
       const result = await fetch(`http://${balancer}${path}`, {
         signal,
         headers: { connection: 'close' },
+        ...init,
       })
         // An answer that is cut makes this fail.
         .then((response) => response.text().then(() => response.status))

@@ -11,6 +11,7 @@ import type { Debian, Versions } from './debian.ts';
 import type { Guest } from './guest.ts';
 import { endpoint, installAgent } from './manual.ts';
 import { addBridge } from './network.ts';
+import { installNginx, nginxHostNumber, nginxStates } from './nginx.ts';
 import { type PlatformName, platforms } from './platforms.ts';
 
 export interface FleetPlan {
@@ -24,8 +25,8 @@ export interface FleetPlan {
 
 export interface FleetSetUp {
   readonly guests: number;
-  /** Default HAProxy. */
-  readonly behind?: 'Caddy';
+  /** Default HAProxy. nginx runs on an additional guest, which has no agent. */
+  readonly behind?: 'Caddy' | 'nginx';
   /** By default the options of the manual's recipe for HAProxy. */
   readonly agentOptions?: string;
   /** For scenarios about the store alone, which begin after `prepare`. */
@@ -59,13 +60,14 @@ export class Fleet {
   readonly versions: Versions;
   readonly requests = new Requests();
   balancer: Server | undefined;
+  nginxHost: Guest | undefined;
   readonly print: (line: string) => void;
   readonly #plan: FleetPlan;
   #variables: Record<string, string> = { LOCKSTEP_ENDPOINTS: endpoint };
   readonly #rules = new Set<Rule>();
   readonly #printed = new Map<Guest, string>();
   #states = new Map<string, string>();
-  #behind: 'HAProxy' | 'Caddy' = 'HAProxy';
+  #behind: 'HAProxy' | 'Caddy' | 'nginx' = 'HAProxy';
 
   constructor(plan: FleetPlan, print: (line: string) => void) {
     this.debian = plan.debian;
@@ -89,9 +91,9 @@ export class Fleet {
     }
     const asksAgents = agentOptions?.includes('--drain') !== true;
     this.#behind = behind ?? 'HAProxy';
-    this.balancer = await (behind === 'Caddy'
-      ? startCaddy()
-      : startBalancer(this.guests, { asksAgents }));
+    if (behind === 'nginx') await this.#startNginx();
+    else if (behind === 'Caddy') this.balancer = await startCaddy();
+    else this.balancer = await startBalancer(this.guests, { asksAgents });
     await this.until('all guests answer', async () => {
       const answers = await Promise.all(this.guests.map((guest) => guest.answers()));
       return answers.every(Boolean);
@@ -101,7 +103,7 @@ export class Fleet {
     if (setUp === undefined) await this.#setUpByHand(agentOptions);
     else await this.during(setUp(this));
     await this.untilAllAreUp();
-    void this.requests.send();
+    void this.requests.send(this.nginxHost?.address);
     this.always(() => {
       const names = this.down.map(({ name }) => name);
       assert.ok(names.length <= 1, `${names.join(' and ')} are down at once`);
@@ -117,6 +119,13 @@ export class Fleet {
 
   #startGuest(number: number): Promise<Guest> {
     return platforms[this.#plan.platform].start(number, this.#plan.image);
+  }
+
+  async #startNginx(): Promise<void> {
+    const host = await this.#startGuest(nginxHostNumber);
+    await this.until('the nginx host answers', () => host.answers());
+    await installNginx(host, this.guests);
+    this.nginxHost = host;
   }
 
   /** Configures no stats page, so the agents guess. */
@@ -233,7 +242,9 @@ export class Fleet {
 
   /** Returns what an operator would look at after a failure. */
   async describe(): Promise<string> {
-    const journals = await Promise.all(this.guests.map((guest) => guest.describe()));
+    const journals = await Promise.all(
+      this.guests.concat(this.nginxHost ?? []).map((guest) => guest.describe()),
+    );
     const questions = [
       ...[['history'], ['status'], ['patched']],
       ...this.guests.map(({ name }) => ['status', name]),
@@ -250,12 +261,18 @@ export class Fleet {
   }
 
   async #look(): Promise<void> {
-    this.#states = await (this.#behind === 'Caddy' ? upstreamStates(this.guests) : serverStates());
+    this.#states = await this.#readStates();
     for (const guest of this.guests) {
       assert.ok(!guest.hasExited, `the process of ${guest.name} has exited`);
       this.#printChange(guest);
     }
     for (const rule of this.#rules) await rule();
+  }
+
+  async #readStates(): Promise<Map<string, string>> {
+    if (this.#behind === 'HAProxy') return serverStates();
+    if (this.#behind === 'Caddy') return upstreamStates(this.guests);
+    return this.nginxHost === undefined ? new Map() : nginxStates(this.nginxHost, this.guests);
   }
 
   #printChange(guest: Guest): void {

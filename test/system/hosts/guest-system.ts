@@ -45,7 +45,9 @@ $SIG{PIPE} = $SIG{CHLD} = 'IGNORE';
 my $server = IO::Socket::INET->new(LocalPort => 8080, Listen => 64, ReuseAddr => 1) or die $!;
 while (my $client = $server->accept) {
   my $request = <$client>;
-  while (<$client>) { last if /^\r$/ }
+  my $length = 0;
+  while (<$client>) { $length = $1 if /^content-length: (\d+)/i; last if /^\r$/ }
+  read $client, my $body, $length;
   if (my ($seconds) = $request =~ m{/download/(\d+)}) {
     if (fork) { close $client; next }
     close $server;

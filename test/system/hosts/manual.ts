@@ -8,6 +8,7 @@ import { outside } from './network.ts';
 
 const recipe = 'docs/reboots/load-balancers.md: Web servers behind HAProxy';
 const recipeForHttp = 'docs/reboots/load-balancers.md: Load balancers with HTTP health checks';
+const recipeForNginx = 'docs/reboots/load-balancers.md: Web servers behind nginx';
 const installation = 'docs/reference/reboots.md: Install the agent manually';
 
 export const endpoint = `${outside}:2379`;
@@ -22,6 +23,10 @@ function blockOfRecipe(start: string, section = recipe): string {
 export const haproxyConfiguration = haproxySocket + blockOfRecipe('defaults');
 
 export const caddyConfiguration = blockOfRecipe('http://', recipeForHttp);
+
+export const nginxUpstream = blockOfRecipe('upstream', recipeForNginx);
+
+export const startNginxPoller = codeOf(recipeForNginx, 'console').join('').replace(/^# /, '');
 
 /** What `join` needs for Caddy besides `--serves`. */
 export const healthPortOptions = blockOfRecipe('LOCKSTEP_REBOOT_OPTIONS', recipeForHttp)

@@ -42,13 +42,14 @@ async function build(work: string, codename: string): Promise<void> {
       { name: 'platform', version, postinst, files: { [versionFile]: version } },
       join(root, path),
     );
-  await bootstrap(work, codename);
+  await bootstrap(work, codename, ['nginx-light']);
   await buildVersion(versions.old, 'tmp/platform.deb');
   await buildVersion(versions.new, updatePackage);
   await shellInRoot(
     root,
     `dpkg -i /tmp/platform.deb
     rm /tmp/platform.deb /run/reboot-*
+    systemctl disable nginx
     systemctl mask console-getty`,
   );
   await offerUpdates(root, codename);

@@ -3,7 +3,9 @@ import type { Scenario } from '../scenario.ts';
 import { deadService, endlessBootJob, pinnedKernel } from './bad-boots.ts';
 import { brokenSshd, correctedKernel, missingModule, replacedLibrary } from './bad-updates.ts';
 import { behindCaddy } from './behind-caddy.ts';
+import { nginxUpdates } from './behind-nginx.ts';
 import { failedUpdates, updateInSlot } from './installations.ts';
+import { restartingWorkers } from './restarting-workers.ts';
 import { rollout } from './rollout.ts';
 import { routineMonth } from './routine-month.ts';
 import { storeFrom13, storeRepairs } from './store-repairs.ts';
@@ -16,6 +18,7 @@ import { pausedVersion, slowDpkg, upgradedAgent } from './updates.ts';
 export const scenarios: Readonly<Record<PlatformName, readonly Scenario[]>> = {
   containers: [
     routineMonth,
+    nginxUpdates,
     threeMembers,
     threeSteps,
     storeRepairs,
@@ -25,6 +28,7 @@ export const scenarios: Readonly<Record<PlatformName, readonly Scenario[]>> = {
     updateInSlot,
     brokenSshd,
     replacedLibrary,
+    restartingWorkers,
     slowDpkg,
     deadService,
     upgradedAgent,
