@@ -375,12 +375,11 @@ describe('with users', () => {
     }
   });
 
-  test('a user who cannot read the types is refused until it may, and then changes only one value', async (t) => {
+  test('a user who cannot read the type metadata changes only one value', async (t) => {
     const as = (user: string, words: string[], input?: string) =>
       lockstep([...words, '--user', `${user}:secret`], { env: member.env, input });
     const read = async (folder: string, format: string) =>
       `${(await as('root', ['export', folder, '--format', format])).stdout}`;
-    const typesWarning = /cannot read the type metadata in p\/.lockstep-document/;
     const file = (port: number) =>
       `db:\n  pin: "1234"\n  port: ${port}\n  tls: yes\n  v: "1.10"\nname: x\n`;
     const root = new Client({
@@ -388,7 +387,6 @@ describe('with users', () => {
       auth: { name: 'root', password: 'secret' },
     });
     t.after(() => root.close());
-    const auth = new Auth(root);
     for (const format of ['json', 'yaml', 'env']) {
       await root.delete({ prefix: 'p/' });
       await as('root', ['import', '-', 'p', '--format', 'yaml', '--yes'], file(5));
@@ -400,16 +398,14 @@ describe('with users', () => {
           `${stdout}`.replace('5', '6'),
         );
       };
-      assertEnds(await edit(), 1, typesWarning);
-      assert.equal(await read('p', 'yaml'), file(5), format);
-      await auth.grantPermission('db', 'read', 'p/.lockstep-document');
-      await edit();
+      const { exitCode, stderr } = await edit();
+      assert.equal(exitCode, 0, stderr);
+      assert.doesNotMatch(stderr, /type metadata/);
       assert.equal(await read('p', 'yaml'), file(6), format);
-      await auth.revokePermission('db', 'p/.lockstep-document');
     }
   });
 
-  test('a user of sections keeps the types of what it moves and undoes, or is refused', async (t) => {
+  test('a user of sections keeps the types of what it moves and undoes', async (t) => {
     const as = (user: string, words: string, input?: string) =>
       lockstep([...words.split(' '), '--user', `${user}:secret`], { env: member.env, input });
     const load = (user: string, folder: string, document: object) =>
@@ -431,9 +427,9 @@ describe('with users', () => {
     await start();
     await load('db', 'q/a', { tls: false });
     const typesWarning = /cannot read the type metadata in q\/.lockstep-document/;
-    assert.match((await as('db', 'export q/a')).stderr, typesWarning);
-    assert.match((await as('db', 'copy q/a q/b --yes')).stderr, typesWarning);
-    assert.deepEqual((await read()).b, { tls: 'auto' });
+    assert.equal((await as('db', 'export q/a')).stderr, '');
+    await as('db', 'copy q/a q/b --yes');
+    assert.deepEqual((await read()).b, { tls: false, v: '1.10' });
 
     await auth.grantPermission('db', 'read', 'q/.lockstep-document');
     await start();
@@ -671,12 +667,11 @@ describe('users of one subfolder', () => {
     }
   });
 
-  test('restore the bytes with a warning if such an import may have changed a type', async () => {
+  test('restore a type that such an import has changed', async () => {
     const retyped = await load('root', 'team/', { a: { port: 81, tag: 2 } });
     const { exitCode, stderr } = await as('ada', `revert team/a/ --yes --change=${retyped}`);
-    assert.equal(exitCode, 0);
-    assert.match(stderr, /cannot tell whether team\/a\/.* read team\/.lockstep-document/);
-    assertPrints(await as('root', 'get team/a/tag --print-value-only'), '1.10\n');
+    assert.deepEqual([exitCode, stderr], [0, '']);
+    assert.deepEqual(await exported('team/'), { a: { port: 80, tag: '1.10' } });
   });
 
   test('undo a change between a value and a section if they can only read the types', async () => {

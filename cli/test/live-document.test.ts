@@ -241,29 +241,12 @@ describe('with users', () => {
     t.after(() => limited.close());
     const warned = t.mock.method(process, 'emitWarning', () => {});
     const live = await LiveDocument.open(limited, 'c/app');
-    const typesWarning =
-      /whether c\/app\/a and other values are strings, .* cannot read the type metadata in c\/.lockstep-document/;
-    assert.match(warned.mock.calls[0].arguments[0], typesWarning);
+    assert.equal(warned.mock.callCount(), 1);
     assert.match(
-      warned.mock.calls[1].arguments[0],
+      warned.mock.calls[0].arguments[0],
       /omits c\/app\/a\/b: it conflicts with another key/,
     );
-    assert.match((await member.at('export', 'c/app', '--user', 'app:secret')).stderr, typesWarning);
     assert.deepEqual([live.value, live.omitted], [{ a: 1 }, ['c/app/logo', 'c/app/a/b']]);
-
-    await member.at('put', 'c/app/late/host', 'h', '--user', 'root:secret');
-    const folder = mkdtempSync(join(tmpdir(), 'lockstep-live-'));
-    t.after(() => rmSync(folder, { recursive: true }));
-    const path = join(folder, 'late.json');
-    const files = startLockstep(
-      ['files', 'c/app/late', path, '--format', 'json', '--nested', '--user', 'app:secret'],
-      { env: member.env },
-    );
-    await files.seen('wrote');
-    await member.at('put', 'c/app/late/tag', '1.10', '--user', 'root:secret');
-    await files.said('cannot tell whether c/app/late/tag');
-    files.stop('SIGINT');
-    await files.done;
   });
 });
 

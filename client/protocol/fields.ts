@@ -121,6 +121,7 @@ const methods: {
     time: optional('count'),
     after: optional('bytes'),
   },
+  'kv.shape': { folder: required('text'), revision: optional('count'), time: optional('count') },
   'kv.txn': {
     compare: optional('compares'),
     success: optional('operations'),

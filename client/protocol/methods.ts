@@ -66,6 +66,7 @@ import type {
 } from './model.ts';
 import type { RequestRatesResult } from './rate-model.ts';
 import type { LimitsResult } from './request-limits.ts';
+import type { ShapeParams, ShapeResult } from './shape-model.ts';
 import type {
   CountQueueParams,
   CountQueueResult,
@@ -100,6 +101,7 @@ export interface Methods {
   'kv.countQueue': { params: CountQueueParams; result: CountQueueResult };
   'kv.history': { params: HistoryParams; result: HistoryResult };
   'kv.recall': { params: RecallParams; result: RecallResult };
+  'kv.shape': { params: ShapeParams; result: ShapeResult };
   'kv.txn': { params: TxnParams; result: TxnResult; changes: true };
   'kv.compact': { params: CompactParams; result: CompactResult; changes: true };
   'lease.grant': { params: LeaseGrantParams; result: LeaseGrantResult; changes: true };

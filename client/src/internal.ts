@@ -5,6 +5,7 @@ export * from './cache/follow.ts';
 export * from './documents/document.ts';
 export * from './documents/document-keys.ts';
 export * from './documents/layers.ts';
+export * from './documents/read-shape.ts';
 export * from './documents/recipe-keys.ts';
 export * from './documents/shape.ts';
 export * from './documents/yaml-scalars.ts';

@@ -245,12 +245,12 @@ async function openFolders(
   }
 }
 
-function folderIn({ cache, formerShapes }: FollowedFolders, prefix: string): Folder {
+function folderIn({ cache }: FollowedFolders, prefix: string): Folder {
   const own = settingsIn(cache, prefix).filter((kv) => !isLockKey(kv));
   const values = own.map((kv) => namedValue(kv, prefix));
   const hasSettings = values.some((one, at) => isValue(one) && own[at]?.lease === noLease);
   const contentLevel = hasSettings ? 'settings' : values.some(isValue) ? 'leased keys' : 'nothing';
-  return { prefix, contentLevel, values, outer: outerIn(cache, prefix, formerShapes) };
+  return { prefix, contentLevel, values, outer: outerIn(cache, prefix) };
 }
 
 /** Returns false for a candidate, and for an entry without a kind: both may hold an address. */

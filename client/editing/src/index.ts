@@ -28,4 +28,5 @@ export {
   namedValue,
   typeWarning,
 } from './documents/named-value.ts';
+export { visibleShape } from './entries/visible-shape.ts';
 export { shortList } from './printable.ts';

@@ -173,7 +173,7 @@ export class KeyHistory {
   }
 }
 
-function isUnsupported(error: unknown): boolean {
+export function isUnsupported(error: unknown): boolean {
   const codes = ['unknown_method', 'unsupported', 'cluster_too_old'];
   return error instanceof LockstepError && codes.includes(error.code);
 }

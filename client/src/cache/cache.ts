@@ -71,6 +71,8 @@ export interface CacheSource<Entry> {
   readonly copy?: RestoreDetector | undefined;
   /** Called before these changes are applied to the cache. */
   readonly beforeChanges?: ((changes: KeyChanges) => void) | undefined;
+  /** @internal Adds changes that the watch cannot see. Never rejects. */
+  readonly supplement?: ((changes: KeyChanges) => Promise<KeyChanges>) | undefined;
   /** @internal Called once if the cache stays stale and the store has not rejected its watch. */
   readonly onOutage?: (() => void) | undefined;
   describe(): string;
@@ -154,6 +156,11 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
    */
   get isStale(): boolean {
     return this.#state.kind !== 'current';
+  }
+
+  /** @internal */
+  get isClosed(): boolean {
+    return this.#state.kind === 'closed';
   }
 
   /** Time since the cache became stale, in milliseconds; 0 if it is up to date. */
@@ -282,9 +289,12 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
    */
   async follow(synced: () => void): Promise<void> {
     try {
-      for await (const changes of wholeRevisions(this.#source.watch)) {
+      const { watch, copy, supplement } = this.#source;
+      for await (const watched of wholeRevisions(watch)) {
+        copy?.apply(watched);
+        const changes = supplement === undefined ? watched : await supplement(watched);
+        if (this.isClosed) return;
         const { revision, events, isFirst } = changes;
-        this.#source.copy?.apply(changes);
         this.#source.beforeChanges?.(changes);
         for (const event of events) this.#apply(event);
         if (isFirst) this.#revision = 0;
@@ -388,7 +398,8 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
 }
 
 /** The hooks that a cache's owner provides. */
-export interface CacheOwner<Shaped> extends Pick<CacheSource<Shaped>, 'shape' | 'beforeChanges'> {
+export interface CacheOwner<Shaped>
+  extends Pick<CacheSource<Shaped>, 'shape' | 'beforeChanges' | 'supplement'> {
   leavesOut?(kv: KeyValue): boolean;
   /**
    * Resolves to true if the owner has changed the ranges, so that a retry may succeed. Never
@@ -446,6 +457,7 @@ export function startCache<Shaped>(
     withDefaults,
     copy: new RestoreDetector(client, () => watch.ranges, keysOnly),
     beforeChanges,
+    supplement: owner.supplement,
     onOutage: () => report(outageError(currentFailures(wire))),
     describe: () => describeFailures(currentFailures(wire)),
   });

@@ -55,13 +55,11 @@ export function grantCommand(right: 'read' | 'readwrite', key: string): string {
 
 /**
  * Returns a warning if a folder may be part of a document whose types the user cannot read.
- * Individually written values are assumed not to be, unless parsing them as numbers would change
- * them.
  * @param matters selects the names whose types the caller needs.
  */
 export function doubtOfTypes(
   folder: string,
-  { values, outer, createRevisionOf }: AgedLayer,
+  { values, outer }: Layer,
   hidden: readonly string[],
   matters: (name: string) => boolean = () => true,
 ): string | undefined {
@@ -71,20 +69,11 @@ export function doubtOfTypes(
   const untyped = [...values].filter(
     ([name]) => !kinds.has(name) && describedFolder(name) === undefined,
   );
-  const isImported = looksImported(untyped.map(([name]) => createRevisionOf(name)));
   const isAmbiguous = ([name, text]: readonly [string, string]): boolean =>
-    matters(name) &&
-    (isImported ? valueIn(text) !== valueIn(text, textKind) : isChangedAsNumber(text));
+    matters(name) && valueIn(text) !== valueIn(text, textKind);
   const [name] = untyped.find(isAmbiguous) ?? [];
   if (name === undefined) return undefined;
   return `cannot tell whether ${folder}${name} and other values are strings, ${remedy}`;
-}
-
-/**
- * Without access to the shape, the only sign of an import is that several keys share a revision.
- */
-export function looksImported(revisions: readonly number[]): boolean {
-  return new Set(revisions).size < revisions.length;
 }
 
 /**

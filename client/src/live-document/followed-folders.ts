@@ -1,35 +1,38 @@
-/** Watches a folder, its defaults folder, and the parent shapes that the user can read. */
+/** Follows a folder, its defaults folder, and the shapes of their parents. */
 
 import { bytesFromWire } from '@lockstep/client/protocol';
+import { pause } from '../base/clock.ts';
 import { type CacheOwner, type LiveCache, type StartedCache, startCache } from '../cache/cache.ts';
+import type { KeyChanges } from '../cache/follow.ts';
 import type { CallOptions } from '../calls/call.ts';
 import type { Client } from '../core/client.ts';
 import { foldersAbove, isReserved, shapeName } from '../documents/document.ts';
-import { cureOfDoubt } from '../documents/layers.ts';
 import { recordFilter } from '../documents/recipe-keys.ts';
 import { outerShape, type Shape, shapeOf } from '../documents/shape.ts';
 import { DeniedError, invalid, LockstepError } from '../errors/errors.ts';
-import { type KeyValue, type Selector, wireSelector } from '../kv/key-value.ts';
+import { type KeyValue, keyId, type Selector, wireSelector } from '../kv/key-value.ts';
+import { historyOf } from '../recipe-support/client-internals.ts';
 import type { LockFilterOption } from '../watch/lock-filter.ts';
+import type { WatchEvent } from '../watch/watch.ts';
+import { covers, readUnwatchedShape, type ShapeReading } from './unwatched-shape.ts';
 
 type WatchOptions = CallOptions &
   LockFilterOption &
   Pick<CacheOwner<KeyValue>, 'report' | 'beforeChanges'>;
 type Folders = readonly [prefix: string, defaults?: string | undefined];
 
-/** Polling is necessary because the store doesn't announce new permissions. */
+/** An import can change a type without changing any key that the user may watch. */
 const recheckMs = 5_000;
+const retryMs = 500;
 
 export interface FollowedFolders {
-  /** Holds the folders' keys and the parent shapes that the user can read. */
+  /** Holds the folders' keys, and as much of the parent shapes as the user can see. */
   readonly cache: LiveCache;
-  /** The keys of the shapes that the user may not read now. */
-  readonly hidden: readonly string[];
   /**
-   * Hidden shapes that the user used to be able to read. Losing a permission must not change a
-   * value.
+   * The keys of the shapes that are unavailable now. The cache keeps their last version, because
+   * losing a permission must not change a value.
    */
-  readonly formerShapes?: ReadonlyMap<string, KeyValue> | undefined;
+  readonly hidden: readonly string[];
 }
 
 /** @param options `withShapes` is false if no type matters. @throws InvalidError if the folders overlap; as {@link LiveCache.open}. */
@@ -43,14 +46,19 @@ export async function followFolders(
   return followed;
 }
 
-/** A single watch covers values and shapes, so that a value and its type change together. */
+/**
+ * A value and its type change together: one watch covers both, and shapes that the user may not
+ * watch are requested before each revision is applied.
+ */
 class FolderWatch implements FollowedFolders {
-  readonly formerShapes = new Map<string, KeyValue>();
   readonly #client: Client;
   readonly #folders: readonly [{ readonly prefix: string }, ...{ readonly prefix: string }[]];
+  readonly #signal: AbortSignal | undefined;
   readonly #shapes: readonly string[];
   readonly #started: StartedCache<KeyValue>;
-  #hidden: readonly string[] = [];
+  readonly #unwatched = new Map<string, ShapeReading>();
+  /** The history from which the cache was loaded. */
+  #history: ReturnType<typeof historyOf>;
   #cancelRecheck: (() => void) | undefined;
 
   constructor(
@@ -63,11 +71,13 @@ class FolderWatch implements FollowedFolders {
       throw invalid(`the folder must not overlap with defaults ("${defaults}")`);
     const above = options.withShapes ? new Set([prefix, ...others].flatMap(foldersAbove)) : [];
     this.#client = client;
+    this.#signal = options.signal;
     this.#folders = [{ prefix }, ...others.map((other) => ({ prefix: other }))];
     this.#shapes = [...above].map((folder) => folder + shapeName);
     this.#started = startCache(client, this.#ranges, options, {
       ...options,
       shape: (kv) => kv,
+      supplement: (changes) => this.#withUnwatchedShapes(changes),
       avoidRefusal: () => this.#checkPermissions(),
     });
     this.cache.subscribe(() => this.#onChange());
@@ -82,51 +92,72 @@ class FolderWatch implements FollowedFolders {
   }
 
   get hidden(): readonly string[] {
-    return this.#hidden;
+    return [...this.#unwatched].flatMap(([key, { kind }]) => (kind === 'known' ? [] : key));
   }
 
   get #ranges(): readonly [Selector, ...Selector[]] {
-    return [...this.#folders, ...this.#shapes.filter((key) => !this.#hidden.includes(key))];
+    return [...this.#folders, ...this.#shapes.filter((key) => !this.#unwatched.has(key))];
   }
 
-  /**
-   * Polls for new permissions, but only while the cache is up to date. A closed cache counts as
-   * stale.
-   */
+  /** Polls only while the cache is up to date. A closed cache counts as stale. */
   #onChange(): void {
-    if (this.cache.isStale) {
+    if (this.cache.isStale || this.#unwatched.size === 0) {
       this.#cancelRecheck?.();
       this.#cancelRecheck = undefined;
       return;
     }
-    for (const key of this.#shapes) if (!this.#hidden.includes(key)) this.formerShapes.delete(key);
-    if (this.#folders.every(({ prefix }) => cureOfDoubt(prefix, this.#hidden) === undefined))
-      return;
     this.#cancelRecheck ??= this.#client.clock.after(recheckMs, async () => {
       this.#cancelRecheck = undefined;
-      await this.#checkPermissions();
+      await this.#started.watch.requestProgress().catch(() => {});
       this.#onChange();
     });
   }
 
-  /**
-   * Updates the watch to cover the shapes that the user can now read. Resolves to true if retrying
-   * the watch may succeed.
-   */
+  async #withUnwatchedShapes(changes: KeyChanges): Promise<KeyChanges> {
+    if (changes.isFirst) this.#history = historyOf(this.#client);
+    if (this.#unwatched.size === 0) return changes;
+    // A watch reports the keys that it no longer covers as deleted.
+    const watched = changes.events.filter(({ kv }) => !this.#unwatched.has(keyId(kv.wireKey)));
+    while (!this.cache.isClosed && !this.#signal?.aborted) {
+      try {
+        return { ...changes, events: [...watched, ...(await this.#shapeEvents(changes))] };
+      } catch (error) {
+        if (!(error instanceof LockstepError && error.retryable)) break;
+        await pause(this.#client.clock, retryMs, this.#signal);
+      }
+    }
+    return { ...changes, events: watched };
+  }
+
+  async #shapeEvents(changes: KeyChanges): Promise<WatchEvent[]> {
+    const client = this.#client;
+    const due = [...this.#unwatched].filter(([, reading]) => !covers(reading, changes));
+    const readings = await Promise.all(
+      due.map(
+        async ([key]) =>
+          [key, await readUnwatchedShape(client, key, this.cache.get(key), changes)] as const,
+      ),
+    );
+    const events = readings.flatMap(([, one]) => (one.kind === 'known' && one.event) || []);
+    // A user who has just lost access to a folder sees none of its types.
+    if (events.length > 0 && (await deniedAmong(client, this.#folders)).length > 0) return [];
+    if (historyOf(client) !== this.#history) return [];
+    for (const [key, reading] of readings) this.#unwatched.set(key, reading);
+    return events;
+  }
+
+  /** Stops watching the shapes that the user may not read. Resolves to true if a retry may succeed. */
   async #checkPermissions(): Promise<boolean> {
-    const before = this.#hidden;
+    const before = this.#unwatched.size;
     try {
       const denied = await deniedAmong(this.#client, [...this.#shapes, ...this.#folders]);
-      const hidden = denied.filter((key) => typeof key === 'string');
+      const shapes = denied.filter((key) => typeof key === 'string');
       // The folder itself is denied, and whatever grants access to it may cover the shapes too.
-      if (hidden.length < denied.length) return false;
+      if (shapes.length < denied.length) return false;
+      const added = shapes.filter((key) => !this.#unwatched.has(key));
       // An earlier check may have completed in the meantime.
-      if (`${hidden}` === `${this.#hidden}`) return before !== this.#hidden;
-      for (const key of hidden) {
-        const kv = this.cache.get(key);
-        if (kv !== undefined) this.formerShapes.set(key, kv);
-      }
-      this.#hidden = hidden;
+      if (added.length === 0) return before !== this.#unwatched.size;
+      for (const key of added) this.#unwatched.set(key, { kind: 'known', until: 0 });
       this.#started.watch.select(this.#ranges.map(wireSelector));
       return true;
     } catch (error) {

@@ -216,10 +216,9 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
       if (typeof value === 'string') values.set(key.slice(folder.length), value);
       else omitted.push(key);
     }
-    const others = new Map([...(this.#followed.formerShapes ?? []), ...lost]);
     return {
       values,
-      outer: outerIn(this.#cache, folder, others),
+      outer: outerIn(this.#cache, folder, lost),
       // An existing key always wins over a lost one.
       createRevisionOf: (name) =>
         this.#cache.get(folder + name)?.createRevision ??

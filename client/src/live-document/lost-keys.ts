@@ -3,7 +3,6 @@ import type { KeyChanges } from '../cache/follow.ts';
 import type { StoreHistory } from '../connection/store-identity.ts';
 import type { Client } from '../core/client.ts';
 import { describedFolder } from '../documents/document.ts';
-import { looksImported } from '../documents/layers.ts';
 import { describedBy, shapeOf } from '../documents/shape.ts';
 import type { KeyValue } from '../kv/key-value.ts';
 import { historyOf, isStoreRestored } from '../recipe-support/client-internals.ts';
@@ -51,9 +50,7 @@ export class LostKeys {
         lost.flatMap((kv) => (typeof kv.wireKey === 'string' ? [[kv.wireKey, kv]] : [])),
       );
     }
-    const imported = this.#folders.flatMap((folder) =>
-      this.#importedParts(folder, puts, followed?.hidden ?? []),
-    );
+    const imported = this.#folders.flatMap((folder) => this.#importedParts(folder, puts));
     for (const key of imported.length > 0 ? this.#keys.keys() : [])
       if (imported.some((part) => key.startsWith(part))) this.#keys.delete(key);
     for (const { wireKey } of puts) if (typeof wireKey === 'string') this.#keys.delete(wireKey);
@@ -63,9 +60,7 @@ export class LostKeys {
   }
 
   /** Returns the folder or subfolders that these writes imported. */
-  #importedParts(folder: string, puts: readonly KeyValue[], hidden: readonly string[]): string[] {
-    if (hidden.length > 0 && looksImported(valuesAmong(puts, folder).map((kv) => kv.modRevision)))
-      return [folder];
+  #importedParts(folder: string, puts: readonly KeyValue[]): string[] {
     return puts.flatMap((kv) => {
       const described = typeof kv.wireKey === 'string' ? describedFolder(kv.wireKey) : undefined;
       if (described?.startsWith(folder)) return described;

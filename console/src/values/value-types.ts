@@ -9,6 +9,7 @@ import {
   type Kind,
   kindsIn,
   pause,
+  readVisibleShape,
   type Shape,
   shapeName,
   shapeOf,
@@ -17,6 +18,7 @@ import {
 } from '@lockstep/client/internal';
 
 const retryMs = 1_000;
+const pollMs = 2_000;
 /** Beyond this number, the folders of earlier pages are forgotten. */
 const foldersMax = 500;
 
@@ -28,8 +30,8 @@ export class ValueTypes {
   readonly #wanted = new Set<string>();
   #reading: AbortController | undefined;
   /** Has each folder that was read; undefined if it has no shape that the user may read. */
-  #shapes = new Map<string, Shape | undefined>();
-  #hidden: readonly string[] = [];
+  readonly #shapes = new Map<string, Shape | undefined>();
+  readonly #hidden = new Set<string>();
   readonly #kinds = new Map<string, ReadonlyMap<string, Kind>>();
 
   constructor(client: Client, changed: () => void) {
@@ -39,7 +41,7 @@ export class ValueTypes {
 
   /**
    * Returns the type that `LiveDocument` and exports give a value, such as `text` or `boolean`.
-   * Undefined for binary values, until the shapes are loaded, or if the user may not read them.
+   * Undefined for binary values, until the shapes are loaded, or if the store hides them.
    */
   of({
     wireKey: key,
@@ -51,7 +53,8 @@ export class ValueTypes {
     const folder = folders.at(-1) ?? '';
     if (!folders.every((one) => this.#shapes.has(one))) return this.#want(folders);
     const kind = this.#kindsIn(folder, folders).get(key.slice(folder.length));
-    if (kind === undefined && cureOfDoubt(folder, this.#hidden) !== undefined) return undefined;
+    if (kind === undefined && cureOfDoubt(folder, [...this.#hidden]) !== undefined)
+      return undefined;
     return typeOf(valueIn(text, kind));
   }
 
@@ -91,10 +94,16 @@ export class ValueTypes {
   async #follow(signal: AbortSignal): Promise<void> {
     const folders = [...this.#wanted];
     const keys = folders.map((folder) => folder + shapeName);
+    let denied: readonly string[] = [];
+    let isPolling = false;
     const source = async (): Promise<{ readonly ranges: readonly string[] }> => {
-      this.#hidden = await deniedAmong(this.#client, keys, { signal });
-      const ranges = keys.filter((key) => !this.#hidden.includes(key));
-      // A watch needs a key, so the types stay unknown until the page asks for other folders.
+      denied = await deniedAmong(this.#client, keys, { signal });
+      if (!isPolling && denied.length > 0) {
+        isPolling = true;
+        void this.#poll(() => denied, signal);
+      }
+      const ranges = keys.filter((key) => !denied.includes(key));
+      // A watch needs at least one key.
       if (ranges.length === 0) await pause(this.#client.clock, Infinity, signal);
       return { ranges };
     };
@@ -102,14 +111,34 @@ export class ValueTypes {
       signal,
       retryAfter: () => retryMs,
     })) {
-      if (isFirst) this.#shapes = new Map(folders.map((folder) => [folder, undefined]));
-      else if (events.length === 0) continue;
-      for (const { type, kv } of events) {
-        const text = type === 'put' && typeof kv.wireValue === 'string' ? kv.wireValue : undefined;
-        this.#shapes.set(kv.key.slice(0, -shapeName.length), shapeOf(text));
-      }
-      this.#kinds.clear();
-      this.#changed();
+      for (const key of isFirst ? keys : []) if (!denied.includes(key)) this.#set(key, undefined);
+      for (const { type, kv } of events)
+        this.#set(
+          kv.key,
+          type === 'put' && typeof kv.wireValue === 'string' ? kv.wireValue : undefined,
+        );
+      if (isFirst || events.length > 0) this.#changed();
     }
+  }
+
+  /** Asks for the visible parts of the shapes that the user may not watch. Never rejects. */
+  async #poll(keys: () => readonly string[], signal: AbortSignal): Promise<void> {
+    const read = async (key: string): Promise<void> => {
+      const reply = await readVisibleShape(this.#client, key.slice(0, -shapeName.length));
+      if (signal.aborted) return;
+      this.#set(key, reply?.shape?.text);
+      if (reply === undefined) this.#hidden.add(key);
+    };
+    while (!signal.aborted) {
+      if (!document.hidden) await Promise.allSettled(keys().map(read));
+      this.#changed();
+      await pause(this.#client.clock, pollMs, signal);
+    }
+  }
+
+  #set(key: string, text: string | undefined): void {
+    this.#shapes.set(key.slice(0, -shapeName.length), shapeOf(text));
+    this.#hidden.delete(key);
+    this.#kinds.clear();
   }
 }

@@ -1,4 +1,4 @@
-import { emptyBytes, TableError } from '@lockstep/client/protocol';
+import { emptyBytes, type ParamsOf, TableError } from '@lockstep/client/protocol';
 import type { Place, QueuePosition } from '../core/queue-position.ts';
 import type { Credentials } from '../ports.ts';
 import type { Stamped, Store, WatchSink } from '../store.ts';
@@ -10,6 +10,7 @@ import type { CountedMethod } from './request-counts.ts';
 import type { AsyncSchemaValidator } from './schemas/schema-job.ts';
 import { ValidatedWrites } from './schemas/validated-writes.ts';
 import { type CallerStore, Service, type ServiceOptions } from './service.ts';
+import { type ShapeReply, VisibleShapes } from './visible-shapes.ts';
 import { Watches, WatchPermissions, type WatchSource } from './watches.ts';
 
 export interface MemberServiceOptions extends ServiceOptions {
@@ -33,6 +34,7 @@ export class MemberService extends Service {
   readonly authentication: Authentication;
   readonly #store: Store;
   readonly #access: AccessControl;
+  readonly #shapes: VisibleShapes;
   readonly #setup: AuthorizedStoreSetup;
 
   constructor(options: MemberServiceOptions) {
@@ -41,6 +43,7 @@ export class MemberService extends Service {
     this.authentication = new Authentication({ store, credentials, wallMs: this.wallMs });
     this.#store = store;
     this.#access = new AccessControl(store, this.wallMs, options.needsAuth);
+    this.#shapes = new VisibleShapes(store, this.#access);
     this.#setup = {
       store,
       limits: this.limits,
@@ -59,6 +62,10 @@ export class MemberService extends Service {
       ? caller
       : this.#access.withCurrentRights(caller);
     return new AuthorizedStore(this.#setup, authenticated);
+  }
+
+  override visibleShape(params: ParamsOf<'kv.shape'>, caller: Caller): Promise<ShapeReply> {
+    return this.#shapes.read(params, caller);
   }
 
   longLivedCaller(caller: Caller): Caller {

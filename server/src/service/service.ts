@@ -27,6 +27,7 @@ import type { Caller } from './caller.ts';
 import { type CountedMethod, RequestCounts } from './request-counts.ts';
 import { RequestHistory } from './request-history.ts';
 import { defaultLimits, frameBytesFor, type RequestLimits } from './request-validation.ts';
+import type { ShapeReply } from './visible-shapes.ts';
 import type { Watches } from './watches.ts';
 
 export interface ServiceOptions {
@@ -139,6 +140,11 @@ export abstract class Service {
   /** Returns the store's limits for a put or a transaction. */
   async storeLimits(_caller: Caller): Promise<RequestLimits> {
     return this.limits;
+  }
+
+  /** Returns the part of a folder's shape that describes keys the caller may read. */
+  async visibleShape(_params: ParamsOf<'kv.shape'>, _caller: Caller): Promise<ShapeReply> {
+    throw new TableError('unsupported', 'a gateway cannot read more of etcd than its caller can');
   }
 
   /** Returns a backup of the whole state, which is created while the stream is read. */

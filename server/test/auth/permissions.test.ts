@@ -19,6 +19,7 @@ const everyCall: { readonly [Name in UnaryMethodName]: object } = {
   'kv.countQueue': { turn: { queues: ['a/'], kind: 'mutex' } },
   'kv.history': { key: 'a' },
   'kv.recall': { key: 'a', revision: 1 },
+  'kv.shape': { folder: 'a/' },
   'kv.txn': {},
   'kv.compact': { revision: 1 },
   'lease.grant': { ttl: 5 },

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Auth, Client, LiveDocument } from '@lockstep/client';
-import { documentOf, kindsIn } from '@lockstep/client/internal';
+import { documentOf, readVisibleShape } from '@lockstep/client/internal';
 import fc from 'fast-check';
 import { lockstep, type Outcome } from '../../support/command.ts';
 import { startGateways } from '../../support/gateways.ts';
@@ -24,6 +24,8 @@ import {
 
 interface Store {
   readonly root: Client;
+  /** True for etcd, which cannot reveal part of a shape. */
+  readonly hidesTypes: boolean;
   run(user: User, words: readonly string[], file?: unknown): Promise<Outcome>;
 }
 
@@ -59,7 +61,7 @@ async function withUsers(t: TestContext, address: string): Promise<Store> {
       [...(file ? ['import', '--format=json', '-'] : []), ...words, `--token=${tokens.get(user)}`],
       { env: { LOCKSTEP_ENDPOINTS: address }, input: JSON.stringify(file) },
     );
-  return { root, run };
+  return { root, run, hidesTypes: (await readVisibleShape(root, '')) === undefined };
 }
 
 async function play(
@@ -68,6 +70,7 @@ async function play(
   sequence: readonly Step[],
 ): Promise<void> {
   const { root, run } = store;
+  const isBlind = (user: User): boolean => user === 'part' && store.hidesTypes;
   const revisions = async (): Promise<string> =>
     (await root.range({ prefix: 'm/' })).kvs.map((kv) => kv.key + kv.modRevision).join();
   await root.delete({ prefix: 'm/' });
@@ -92,6 +95,7 @@ async function play(
     const isUndo = words[0] === 'revert';
     const isUncertain =
       !isUndo &&
+      (step.user !== 'part' || store.hidesTypes) &&
       outcome.stderr.includes(`ROLE ${missingPermission[step.user]} m/.lockstep-document`);
     if (section === undefined || isUncertain) {
       assert.match(outcome.stderr, /nothing was written/);
@@ -99,14 +103,14 @@ async function play(
       continue;
     }
     assert.equal(outcome.exitCode, 0, outcome.stderr);
-    if (isUndo && step.user === 'part' && (await hasNewerTypes(root, words))) {
+    if (isUndo && isBlind(step.user) && (await hasNewerTypes(root, words))) {
       // This user cannot see which types the values had, and restores only their bytes.
       const stored = [...(await valuesIn(root, words[1]))].filter(([name]) => !isShape(name));
       assert.deepEqual(Object.fromEntries(stored), Object.fromEntries(storedAs(section)));
       return;
     }
     // This user cannot know that a word must stay text when digits replace it.
-    hasPlainWords ||= step.user === 'part' && !['import', 'put'].includes(step.verb);
+    hasPlainWords ||= isBlind(step.user) && !['import', 'put'].includes(step.verb);
     const { a, b } = (past.at(-1) as Moment).document;
     const document = { a: other ?? a, b: other ?? b, [step.at]: section };
     await assertRead(store, document, hasOrder);
@@ -124,7 +128,8 @@ async function play(
       '--once',
     ]);
     const isWarned = stderr.includes('cannot read the type metadata');
-    if (user === 'part' && (isWarned || (await looksPut(root, 'm/a/')))) continue;
+    if (isBlind(user) && isWarned) continue;
+    assert.ok(!isWarned, stderr);
     assert.deepEqual(JSON.parse(readFileSync(path, 'utf8')), document.a);
   }
   assert.deepEqual(JSON.parse(`${(await run('root', ['export', 'm/'])).stdout}`), document);
@@ -150,15 +155,6 @@ async function hasNewerTypes(root: Client, words: readonly string[]): Promise<bo
   const [flag, revision] = words[2].split('=');
   const target = Number(revision) - (flag === '--change' ? 1 : 0);
   return (await root.get('m/.lockstep-document')).modRevision > target;
-}
-
-/** Returns whether `put` could have created the values whose types are only in `m/`. */
-async function looksPut(root: Client, prefix: string): Promise<boolean> {
-  const typed = kindsIn(documentOf(await valuesIn(root, prefix)).shape);
-  const revisions = (await root.range({ prefix })).kvs
-    .filter(({ key }) => !isShape(key) && !typed.has(key.slice(prefix.length)))
-    .map(({ createRevision }) => createRevision);
-  return revisions.length > 0 && new Set(revisions).size === revisions.length;
 }
 
 /** Reads the document and each of its sections as a folder of its own. */

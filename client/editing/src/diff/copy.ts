@@ -3,11 +3,11 @@ import { noLease, schemaKeyStart } from '@lockstep/client/protocol';
 import { bytesOfText, compareBytes } from '../bytes.ts';
 import { byName, type Content, mergeEntries } from '../entries/entries.ts';
 import {
-  currentKey,
   type Folder,
   readEntries,
   requireKnownTypes,
   settingsAmong,
+  shapesAt,
 } from '../entries/read-entries.ts';
 import { writeEntries } from '../entries/write-entries.ts';
 import { printable, printableText } from '../printable.ts';
@@ -75,11 +75,7 @@ export async function copyComparison(client: Client, request: CopyRequest): Prom
   };
   const folderAt = async (selector: Range): Promise<Folder> => {
     const pairs = new StoredKeys(client, { selector, revision }).pairs();
-    return readEntries(
-      selector,
-      await settingsAmong(pairs, selector),
-      currentKey(client, revision),
-    );
+    return readEntries(selector, await settingsAmong(pairs, selector), shapesAt(client, revision));
   };
   const [origin, now] = [await folderAt(selectorOf(from)), await folderAt(selectorOf(to))];
   if (deletes && origin.entries.size === 0) {

@@ -9,12 +9,11 @@ import {
 } from '@lockstep/client';
 import {
   deniedAmong,
-  doubtOfTypes,
   isAlwaysText,
   jobOfKey,
+  readVisibleShape,
   shapeName,
   typeOf,
-  unknownKind,
 } from '@lockstep/client/internal';
 import {
   arrayFromBytes,
@@ -34,9 +33,15 @@ import {
   reorderedSections,
   typedValue,
 } from '../entries/entries.ts';
-import { currentKey, type Folder, readEntries, settingsAmong } from '../entries/read-entries.ts';
+import {
+  type Folder,
+  hiddenTypesWarning,
+  readEntries,
+  settingsAmong,
+  shapesAt,
+} from '../entries/read-entries.ts';
 import { writeEntries } from '../entries/write-entries.ts';
-import { printable, printableText, shortList, textOf } from '../printable.ts';
+import { printable, shortList, textOf } from '../printable.ts';
 import {
   type Comparison,
   type Difference,
@@ -77,11 +82,11 @@ export async function revertComparison(
 ): Promise<Comparison> {
   const { selector, until } = request;
   const { revision } = (await client.range(selector, { countOnly: true })).header;
-  const target = new PastKeys(new KeyHistory(client), request);
+  const target = new PastKeys(client, request);
   const past = await target.state();
   const keys = new StoredKeys(client, { selector, revision });
   const values = await settingsAmong(keys.pairs(), selector);
-  const now = { keys, folder: await readEntries(selector, values, currentKey(client, revision)) };
+  const now = { keys, folder: await readEntries(selector, values, shapesAt(client, revision)) };
   const origin = past.folder;
   const comparison: Comparison<StoredPair> = {
     selectors: [selector],
@@ -99,7 +104,7 @@ export async function revertComparison(
     const entries = withKeptEntries(origin.entries, staying, now.folder.entries);
     return writeEntries(client, comparison, now.folder, { entries, forms, origin });
   }
-  const changed = new PastKeys(new KeyHistory(client), { ...request, moment: until });
+  const changed = new PastKeys(client, { ...request, moment: until });
   const after = await changed.state();
   const undone = await keysToUndo(
     withTypes(past),
@@ -198,7 +203,7 @@ async function schemasToUndo(
   const selector = denied.length === 0 ? all : { key: all.prefix };
   const own = { ...request, selector, isPartial: true, note: () => {} };
   const [before, after] = [moment, until].map(
-    (one) => new PastKeys(new KeyHistory(client), { ...own, moment: one }),
+    (one) => new PastKeys(client, { ...own, moment: one }),
   ) as [PastKeys, PastKeys];
   const now = new StoredKeys(client, { selector, revision });
   for (const id of await keysToUndo(before, after, now, await keysOfOthers(client, own))) {
@@ -300,15 +305,16 @@ async function keysToUndo(
 }
 
 class PastKeys implements Target<StoredPair> {
+  readonly #client: Client;
   readonly #history: KeyHistory;
   readonly #request: RevertRequest;
   /** The oldest versions of the keys whose earlier value is unknown. */
   readonly #unknown = new Map<string, KeyValue>();
-  readonly #createRevisions = new Map<string | undefined, number>();
   #isComplete = true;
 
-  constructor(history: KeyHistory, request: RevertRequest) {
-    this.#history = history;
+  constructor(client: Client, request: RevertRequest) {
+    this.#client = client;
+    this.#history = new KeyHistory(client);
     this.#request = request;
   }
 
@@ -316,8 +322,7 @@ class PastKeys implements Target<StoredPair> {
     const isRecord = recordFilterFor([this.#request.selector]);
     for await (const chunk of this.#chunks(this.#request.selector)) {
       this.#check(chunk);
-      for (const { keyBytes: key, valueBytes: value, lease, createRevision } of chunk.kvs) {
-        this.#createRevisions.set(textOf(key), createRevision);
+      for (const { keyBytes: key, valueBytes: value, lease } of chunk.kvs) {
         if (!isRecord({ key, value })) yield { key, value, lease };
       }
     }
@@ -338,12 +343,23 @@ class PastKeys implements Target<StoredPair> {
       const shape = isShapeChange({ key: kv.keyBytes }) ? await this.#withValue(kv) : undefined;
       if (shape !== undefined) values.set(shape.key, shape.value);
     }
-    const folder = await readEntries(selector, values, async (key) => {
-      const chunk = (await this.#chunks({ key }).next()).value;
-      const oldest = chunk?.unknown[0];
-      if (oldest === undefined) return chunk?.kvs[0]?.valueBytes;
-      if (needsTypes) this.#startsAt(oldest);
-      return (await this.#withValue(oldest))?.valueBytes;
+    const folder = await readEntries(selector, values, {
+      whole: async (key) => {
+        const chunk = (await this.#chunks({ key }).next()).value;
+        const oldest = chunk?.unknown[0];
+        if (oldest === undefined) return chunk?.kvs[0]?.valueBytes;
+        if (needsTypes) this.#startsAt(oldest);
+        return (await this.#withValue(oldest))?.valueBytes;
+      },
+      visible: async (above) => {
+        const reply = await readVisibleShape(this.#client, above, this.#request.moment);
+        if (needsTypes && reply?.shape?.isLater)
+          this.#startsAt({
+            keyBytes: bytesOfText(above + shapeName),
+            modRevision: reply.shape.modRevision,
+          });
+        return reply;
+      },
     });
     return { keys: this, folder };
   }
@@ -354,18 +370,11 @@ class PastKeys implements Target<StoredPair> {
 
   /** Warns if a value gets its old bytes back, but its type is in a shape that the user cannot read. */
   warnOfHiddenTypes(past: Folder, now: Folder, isReverted: (name: string) => boolean): void {
-    const { prefix, entries, hidden } = past;
-    const untyped = filterEntries(entries, ({ kind }) => kind === unknownKind);
-    const values = new Map([...untyped].map(([name, { text }]) => [name, text]));
-    const createRevisionOf = (name: string): number =>
-      this.#createRevisions.get(prefix + name) ?? 0;
-    const warning = doubtOfTypes(
-      prefix,
-      { values, outer: undefined, createRevisionOf },
-      hidden,
-      (name) => isReverted(name) && now.entries.get(name)?.text !== values.get(name),
+    const warning = hiddenTypesWarning(
+      past,
+      (name) => isReverted(name) && now.entries.get(name)?.text !== past.entries.get(name)?.text,
     );
-    if (warning !== undefined) this.#request.note(printableText(warning));
+    if (warning !== undefined) this.#request.note(warning);
   }
 
   hasForgotten(key: Uint8Array): boolean {
@@ -414,7 +423,7 @@ class PastKeys implements Target<StoredPair> {
     this.#isComplete &&= complete;
   }
 
-  #startsAt({ keyBytes: key, modRevision }: KeyValue): void {
+  #startsAt({ keyBytes: key, modRevision }: Pick<KeyValue, 'keyBytes' | 'modRevision'>): void {
     this.#forgotten(
       `the history of ${printable(key)} starts at revision ${modRevision}`,
       isShapeChange({ key })

@@ -10,10 +10,8 @@ import {
   isSame,
   jsonText,
   kindOf,
-  looksImported,
   storedText,
   stringIn,
-  textKind,
   unknownKind,
   valueIn,
 } from '@lockstep/client/internal';
@@ -30,7 +28,7 @@ import {
   sectionsOf,
   typedValue,
 } from '../entries/entries.ts';
-import { type Folder, requireKnownTypes } from '../entries/read-entries.ts';
+import type { Folder } from '../entries/read-entries.ts';
 import type { DocumentFormat } from './formats.ts';
 import type { FileContent } from './read-document.ts';
 
@@ -47,7 +45,7 @@ export interface DocumentChange extends Content {
   readonly unseen: Entries;
 }
 
-/** @throws DocumentError; Error if a type cannot be determined. */
+/** @throws DocumentError */
 export function planImport(
   request: Import,
   now: Folder,
@@ -57,9 +55,7 @@ export function planImport(
   const { exported } = now;
   const isOlder = (one: Entry, other: Entry): boolean =>
     createRevisionOf(one) < createRevisionOf(other);
-  const untyped = [...now.entries.values()].filter(({ kind }) => kind === unknownKind);
-  const mayHaveHiddenTypes = looksImported(untyped.map(createRevisionOf));
-  const { imported, equal } = entriesOf(request, now, mayHaveHiddenTypes);
+  const { imported, equal } = entriesOf(request, now);
   const unseen = filterEntries(now.entries, (entry) => {
     if (exported.has(entry.name) || imported.has(entry.name)) return false;
     const outer = sectionsOf(entry.name).flatMap((name) => now.entries.get(name) ?? []);
@@ -106,7 +102,6 @@ export function planImport(
 function entriesOf(
   { content, format }: Import,
   now: Folder,
-  mayHaveHiddenTypes: boolean,
 ): { readonly imported: Entries; readonly equal: ReadonlySet<string> } {
   const { exported } = now;
   const imported = new Map<string, Entry>();
@@ -116,16 +111,10 @@ function entriesOf(
     const [old, shown] = [now.entries.get(name), exported.get(name)];
     if (old === undefined) return entry;
     // A `.env` file has no types, so it changes none.
-    if (format === 'env') {
-      const changed = { ...entry, kind: old.kind };
-      if (mayHaveHiddenTypes && old.text !== entry.text) requireKnownTypes(now, [changed]);
-      return changed;
-    }
+    if (format === 'env') return { ...entry, kind: old.kind };
     if (shown === undefined || !isEqualIn(format, shown, value)) return entry;
     equal.add(name);
     // The file may be an export in which this user got the wrong type.
-    const dependsOnType = format === 'yaml' || !isSame(shown, valueIn(old.text, textKind));
-    if (mayHaveHiddenTypes && dependsOnType) requireKnownTypes(now, [old]);
     const isGuess = old.kind === unknownKind && now.hidden.length > 0 && !isAlwaysText(old.text);
     const takesKind = !isGuess && isSame(valueIn(old.text, entry.kind), shown);
     return { ...entry, text: old.text, kind: takesKind ? entry.kind : old.kind };

@@ -1,10 +1,10 @@
 import type { Client } from '@lockstep/client';
-import { DocumentError, isReserved, recordFilter } from '@lockstep/client/internal';
+import { DocumentError, isReserved, recordFilter, unknownKind } from '@lockstep/client/internal';
 import { noLease } from '@lockstep/client/protocol';
 import { bytesOfText, compareBytes } from '../bytes.ts';
 import type { Comparison } from '../diff/diff.ts';
 import type { Entries } from '../entries/entries.ts';
-import { currentKey, readEntries } from '../entries/read-entries.ts';
+import { hiddenTypesWarning, readEntries, shapesAt } from '../entries/read-entries.ts';
 import { writeEntries } from '../entries/write-entries.ts';
 import { printable, printableText, textOf } from '../printable.ts';
 import { planImport } from './document-change.ts';
@@ -39,7 +39,7 @@ export class DocumentFile {
 
   /**
    * @param deletes whether to delete keys under the prefix that are not in the file.
-   * @param note called with a message for each such key that is kept anyway.
+   * @param note called with a message for each such key that is kept anyway, and if types are hidden.
    * @throws DocumentError if a value cannot be stored as a key.
    */
   async comparison(
@@ -59,7 +59,7 @@ export class DocumentFile {
       ages.set(key.slice(prefix.length), createRevision);
     }
     const { revision } = scan;
-    const now = await readEntries({ prefix }, values, currentKey(client, revision));
+    const now = await readEntries({ prefix }, values, shapesAt(client, revision));
     const change = planImport(
       { content: this.#content, format: this.#format, deletes },
       now,
@@ -73,6 +73,12 @@ export class DocumentFile {
           `nothing was written: ${toEnvName(renamed)} would create a new key instead of updating ${prefix}${renamed}; to edit such keys in a file, export them as JSON or YAML`,
         ),
       );
+    // An unchanged value keeps its stored type, which may differ from its type in the file.
+    const warning = hiddenTypesWarning(
+      now,
+      (name) => change.imported.get(name)?.kind === unknownKind,
+    );
+    if (warning !== undefined && this.#format !== 'env') note(warning);
     const pairs = [...change.imported.values()].map(({ name, text }) => {
       if (isRecord(prefix + name, text))
         throw new DocumentError(

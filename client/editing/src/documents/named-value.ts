@@ -66,11 +66,9 @@ export function typeWarning(
   hidden: readonly string[],
 ): string | undefined {
   if (hidden.length === 0) return undefined;
-  const revisions = new Map(values.map(({ name = '', createRevision }) => [name, createRevision]));
   const layer = {
     values: new Map(values.map(({ name = '', value }) => [name, textOf(value) ?? ''])),
     outer,
-    createRevisionOf: (name: string) => revisions.get(name) ?? 0,
   };
   const warning = doubtOfTypes(prefix, layer, hidden);
   return warning && printableText(warning);

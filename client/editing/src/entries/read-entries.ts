@@ -5,10 +5,12 @@ import {
   describedBy,
   describedFolder,
   documentOf,
+  doubtOfTypes,
   emptyShape,
   foldersAbove,
   isAlwaysText,
   outerShape,
+  readVisibleShape,
   recordFilter,
   type Shape,
   shapeName,
@@ -36,45 +38,61 @@ export interface Folder extends Content {
   readonly within: ReadonlyMap<string, Shape>;
   /** The shapes of the enclosing folders, by folder, outermost first. */
   readonly around: ReadonlyMap<string, Shape>;
-  /** The enclosing folders' shape keys that the user cannot read. They may not exist. */
+  /** The folders in `around` whose shapes lack the keys that the user cannot read. */
+  readonly partial: ReadonlySet<string>;
+  /** The enclosing folders' shape keys about which the store reveals nothing. They may not exist. */
   readonly hidden: readonly string[];
 }
 
-/** Returns the value of a key, now or at an earlier moment. */
-export type ReadKey = (key: string) => Promise<Uint8Array | undefined>;
+type EnclosingShapes = Pick<Folder, 'around' | 'partial' | 'hidden'>;
 
-export function currentKey(client: Pick<Client, 'get'>, revision = 0): ReadKey {
-  return async (key) => (await client.get(key, { revision }))?.valueBytes;
+/** Reads shapes, now or at an earlier moment. */
+export interface ShapeReader {
+  whole(key: string): Promise<Uint8Array | undefined>;
+  visible(folder: string): ReturnType<typeof readVisibleShape>;
+}
+
+export function shapesAt(client: Client, revision = 0): ShapeReader {
+  return {
+    whole: async (key) => (await client.get(key, { revision }))?.valueBytes,
+    visible: (folder) => readVisibleShape(client, folder, revision),
+  };
 }
 
 /** Returns the entries in a range. @param values the range's keys, in key order. */
-export async function readEntries(range: Range, values: Values, read: ReadKey): Promise<Folder> {
+export async function readEntries(
+  range: Range,
+  values: Values,
+  read: ShapeReader,
+): Promise<Folder> {
   return folderOf(range, values, await shapesAround(range, read));
 }
 
-export async function shapesAround(
-  range: Range,
-  read: ReadKey,
-): Promise<Pick<Folder, 'around' | 'hidden'>> {
+export async function shapesAround(range: Range, read: ShapeReader): Promise<EnclosingShapes> {
   const folders = foldersAbove('key' in range ? `${range.key}.` : range.prefix);
-  const results = await Promise.allSettled(folders.map((folder) => read(folder + shapeName)));
+  const results = await Promise.allSettled(folders.map((folder) => read.whole(folder + shapeName)));
   const around = new Map<string, Shape>();
+  const partial = new Set<string>();
   const hidden: string[] = [];
   for (const [at, result] of results.entries()) {
     const folder = folders[at] ?? '';
-    if (result.status === 'fulfilled') {
-      const shape = result.value && shapeOf(textOf(result.value));
-      if (shape !== undefined) around.set(folder, shape);
-    } else if (result.reason instanceof DeniedError) hidden.push(folder + shapeName);
-    else throw result.reason;
+    let shape: Shape | undefined;
+    if (result.status === 'fulfilled') shape = result.value && shapeOf(textOf(result.value));
+    else if (result.reason instanceof DeniedError) {
+      const visible = await read.visible(folder);
+      if (visible === undefined) hidden.push(folder + shapeName);
+      shape = shapeOf(visible?.shape?.text);
+      if (shape !== undefined) partial.add(folder);
+    } else throw result.reason;
+    if (shape !== undefined) around.set(folder, shape);
   }
-  return { around, hidden };
+  return { around, partial, hidden };
 }
 
 export function folderOf(
   range: Range,
   values: Values,
-  { around, hidden }: Pick<Folder, 'around' | 'hidden'>,
+  { around, partial, hidden }: EnclosingShapes,
 ): Folder {
   const prefix = foldersAbove(`${startOf(range)}.`).at(-1) ?? '';
   const texts = new Map([...values].map(([key, text]) => [key.slice(prefix.length), text]));
@@ -113,7 +131,7 @@ export function folderOf(
     plainNames: whole.plainNames,
     isFlat: described.every(({ isFlat }) => isFlat),
   };
-  return { range, prefix, entries, exported, forms: within, form, within, around, hidden };
+  return { range, prefix, entries, exported, forms: within, form, within, around, partial, hidden };
 }
 
 /** Longer texts stay in memory only if their kind decides how they are read. */
@@ -132,6 +150,17 @@ export async function settingsAmong(
     values.set(key, text.length > keptLengthMax && isAlwaysText(text) ? '' : text);
   }
   return values;
+}
+
+/** Returns a warning if the type of a selected entry may be in a hidden shape. */
+export function hiddenTypesWarning(
+  { prefix, entries, hidden }: Folder,
+  matters: (name: string) => boolean,
+): string | undefined {
+  const untyped = [...entries.values()].filter(({ kind }) => kind === unknownKind);
+  const values = new Map(untyped.map(({ name, text }) => [name, text]));
+  const warning = doubtOfTypes(prefix, { values, outer: undefined }, hidden, matters);
+  return warning && printableText(warning);
 }
 
 /** @throws Error if the type of an entry depends on a key that the user may not read. */

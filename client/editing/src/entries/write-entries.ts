@@ -144,7 +144,7 @@ function clashError(key: string, advice: string): Error {
 
 /** Returns the shapes that must change. */
 async function shapesFor(client: Client, now: Folder, wanted: DesiredContent): Promise<Shapes> {
-  const { prefix, around, hidden } = now;
+  const { prefix, around, partial, hidden } = now;
   const { origin } = wanted;
   const changed = [...wanted.entries.values()].filter(({ name, text, kind }) => {
     const old = now.entries.get(name);
@@ -152,16 +152,20 @@ async function shapesFor(client: Client, now: Folder, wanted: DesiredContent): P
   });
   const unwritable = new Map<string, Shape>();
   for (const [folder, shape] of around)
-    if (!(await mayWrite(client, [bytesOfText(folder + shapeName)]))) unwritable.set(folder, shape);
+    if (partial.has(folder) || !(await mayWrite(client, [bytesOfText(folder + shapeName)])))
+      unwritable.set(folder, shape);
   // In 1.1 clients, a shape cannot override whether a name is a value or a section. A revert goes
-  // ahead anyway, because it must not require permissions outside its folder.
+  // ahead anyway, because it must not require permissions outside its folder. So does a user who
+  // is limited to that folder.
   for (const [folder, shape] of origin?.range === now.range ? [] : unwritable) {
+    if (partial.has(folder)) continue;
     const lead = prefix.slice(folder.length);
     const typed = changed.filter(needsKind).map((one) => ({ ...one, name: lead + one.name }));
     if (haveClash(leavesOf(shape.names), typed)) await refuseUnwritable(client, now, folder);
   }
-  // A revert must not guess a type that a hidden shape may have.
-  const isOriginHidden = origin && cureOfDoubt(origin.prefix, origin.hidden) !== undefined;
+  // Never guess a type that a hidden shape may have.
+  const source = origin ?? now;
+  const isOriginHidden = cureOfDoubt(source.prefix, source.hidden) !== undefined;
   const needsPin = ({ text, kind }: Entry): boolean =>
     !isAlwaysText(text) && !(isOriginHidden && kind === unknownKind);
   // The folder's own shape must override any shapes that the user cannot update.

@@ -42,6 +42,11 @@ export const samples: Samples = {
     { prefix: '', revision: 1 },
     { key: 'a', rangeEnd: 'z', time: 1_800_000_000, after: 'a' },
   ],
+  'kv.shape': [
+    { folder: '' },
+    { folder: 'a/', revision: 1 },
+    { folder: 'a/', time: 1_800_000_000 },
+  ],
   'kv.txn': [
     { success: [{ put: { key: 'a', value: '3' } }, { deleteRange: { key: 'd' } }], large: true },
     {

@@ -77,6 +77,12 @@ export function kvMethods(service: Service): MethodGroup<'kv.'> {
       });
     },
     ...historyMethods(service),
+    'kv.shape': (params, _store, context) =>
+      buildWhenWritable(service.visibleShape(params, context.caller), context, {
+        isWrite: false,
+        bytes: ({ shape }) => shape?.text.length ?? 0,
+        result: ({ shape, stamp }) => ({ header: service.header(stamp), shape }),
+      }),
     'kv.txn': txnMethod(service),
     'kv.compact': async (params, store) => {
       const { revision, physical = false, advance = false } = params;
