@@ -1,5 +1,10 @@
+import { invalid } from '../errors/errors.ts';
 import type { Bytes } from '../kv/key-value.ts';
 import { keepNumbers, stringify } from './exact-numbers.ts';
+import { jsonCodecs } from './json-codecs.ts';
+import { isStandardSchema, issueText, type StandardSchema, validate } from './standard-schema.ts';
+
+export type { StandardSchema };
 
 /** Converts a space's values to and from bytes. Errors are wrapped in a DecodeError. */
 export interface Codec<Value> {
@@ -7,27 +12,9 @@ export interface Codec<Value> {
   decode(bytes: Uint8Array): Value;
 }
 
-/** The Standard Schema v1 interface, implemented by zod, valibot, arktype and others. */
-export interface StandardSchema<Value> {
-  readonly '~standard': {
-    readonly version: 1;
-    readonly vendor: string;
-    readonly validate: (value: unknown) => SchemaResult<Value> | Promise<SchemaResult<Value>>;
-    readonly types?: { readonly input: unknown; readonly output: Value } | undefined;
-  };
-}
-
-type SchemaResult<Value> =
-  | { readonly value: Value; readonly issues?: undefined }
-  | { readonly issues: readonly SchemaIssue[] };
-
-interface SchemaIssue {
-  readonly message: string;
-  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
-}
-
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
+/** Raw bytes. */
 export const bytes: Codec<Uint8Array> = {
   encode: (value) => value,
   decode: (value) => value,
@@ -48,7 +35,9 @@ const jsonDecoder = new TextDecoder('utf-8', { fatal: true });
  * `structuredClone` keeps only the rounded values.
  */
 export function json<Value>(): Codec<Value> {
-  return jsonWith((value) => value as Value);
+  const codec = jsonWith((value) => value as Value);
+  jsonCodecs.set(codec, 'plain');
+  return codec;
 }
 
 /**
@@ -56,17 +45,18 @@ export function json<Value>(): Codec<Value> {
  * coercion are applied on reads, so the schema must accept its own output.
  */
 export function schema<Value>(of: StandardSchema<Value>): Codec<Value> {
+  if (!isStandardSchema(of))
+    throw invalid(
+      'expected a Standard Schema, as in codecs.schema(z.object({ port: z.number() }))',
+    );
   const checked = (value: unknown): Value => {
-    const result = of['~standard'].validate(value);
-    if (result instanceof Promise) {
-      // The promise is not awaited; avoid an unhandled rejection.
-      result.catch(() => {});
-      throw new TypeError('the schema is asynchronous; use a synchronous one');
-    }
+    const result = validate(of, value);
     if (result.issues === undefined) return result.value;
     throw new TypeError(result.issues.map(issueText).join('; '));
   };
-  return jsonWith(checked);
+  const codec = jsonWith(checked);
+  jsonCodecs.set(codec, 'schema');
+  return codec;
 }
 
 function jsonWith<Value>(check: (value: unknown) => Value): Codec<Value> {
@@ -84,9 +74,4 @@ function jsonWith<Value>(check: (value: unknown) => Value): Codec<Value> {
       return keepNumbers(text, check(JSON.parse(text)));
     },
   };
-}
-
-function issueText({ message, path = [] }: SchemaIssue): string {
-  const at = path.map((part) => String(typeof part === 'object' ? part.key : part)).join('.');
-  return at === '' ? message : `${at}: ${message}`;
 }

@@ -2,7 +2,7 @@ import type { CallOptions } from '../calls/call.ts';
 import type { Client } from '../core/client.ts';
 import { invalid } from '../errors/errors.ts';
 import { deleteKey, type UpdateOptions, type WrittenReply } from '../kv/conditional-writes.ts';
-import type { KeyValue, Selector } from '../kv/key-value.ts';
+import type { Bytes, KeyValue, Selector } from '../kv/key-value.ts';
 import type {
   DeleteOptions,
   DeleteReply,
@@ -11,9 +11,11 @@ import type {
   ScanOptions,
 } from '../kv/options.ts';
 import { type Compare, compare, type Operation, op, type PutOutcome } from '../kv/txn.ts';
+import { warnOnce } from '../options/option-warnings.ts';
 import { type LockFilterOption, lockFilter } from '../watch/lock-filter.ts';
 import { skipped, type Watch, type WatchOptions } from '../watch/watch.ts';
 import type { Codec } from './codec.ts';
+import { withHiddenFields } from './hidden-fields.ts';
 import {
   type DecodeOptions,
   type Entry,
@@ -22,6 +24,8 @@ import {
   SpaceKeys,
   type SpaceRange,
 } from './space-keys.ts';
+
+const namedFieldsMax = 10;
 
 /** The part of a {@link Space} that {@link LiveCache.open} uses. */
 export interface CacheOrigin<Entry> {
@@ -106,6 +110,11 @@ export class Space<Value> implements CacheOrigin<Entry<Value>> {
     return this.client.update(this.#keys.key(key), this.#keys.encode(key, value), options);
   }
 
+  /**
+   * Performs an atomic read-modify-write, like {@link Client.modify}. With `codecs.schema`, stored
+   * fields that the schema hides from `change` are kept. If they are inside an array, or would alter
+   * the decoded result, they are dropped with one warning.
+   */
   async modify(
     key: string,
     change: (
@@ -120,11 +129,27 @@ export class Space<Value> implements CacheOrigin<Entry<Value>> {
         if (next === undefined) return undefined;
         if (next === deleteKey) return deleteKey;
         // TypeScript cannot narrow a type parameter by the checks above.
-        return this.#keys.encode(key, next as Value);
+        const encoded = this.#keys.encode(key, next as Value);
+        return current === undefined ? encoded : this.#withHiddenFields(current, encoded);
       },
       options,
     );
     return kv === undefined ? undefined : this.#keys.entry(kv);
+  }
+
+  #withHiddenFields(current: KeyValue, next: Bytes): Bytes {
+    const { encoded, lost } = withHiddenFields(this.#keys.codec, current, next);
+    if (lost.length === 0) return encoded;
+    const names = lost
+      .slice(0, namedFieldsMax)
+      .map((name) => JSON.stringify(name))
+      .join(', ');
+    const more = lost.length > namedFieldsMax ? ` and ${lost.length - namedFieldsMax} more` : '';
+    warnOnce(
+      `modify() ${this.prefix} ${names}`,
+      `modify() is dropping ${names}${more} from ${JSON.stringify(current.key)} because the codec hides these fields; to keep them, use a schema that passes unknown fields through, such as z.looseObject`,
+    );
+    return encoded;
   }
 
   async delete(key: string | SpaceRange, options?: DeleteOptions): Promise<DeleteReply> {

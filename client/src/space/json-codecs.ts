@@ -1,0 +1,2 @@
+/** The codecs from `codecs.json` and `codecs.schema`. */
+export const jsonCodecs: WeakMap<object, 'plain' | 'schema'> = new WeakMap();

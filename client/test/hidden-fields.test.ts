@@ -1,0 +1,82 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { codecs, Space } from '@lockstep/client';
+import { z } from 'zod';
+import { connect, startMember } from '../../test/support/clients.ts';
+import { warningsOf } from '../../test/support/warnings.ts';
+
+const flag = z.object({
+  on: z.boolean(),
+  db: z.object({ port: z.number() }).optional(),
+  rules: z.array(z.object({ id: z.number() })).optional(),
+});
+const renamed = z
+  .object({ on: z.boolean().optional(), enabled: z.boolean().optional() })
+  .transform(({ on, enabled }) => ({ on: enabled ?? on }));
+const custom = {
+  encode: JSON.stringify,
+  decode: (bytes) => ({ on: JSON.parse(Buffer.from(bytes)).on }),
+};
+const enable = (value) => ({ ...value, on: true });
+const removeDb = (value) => Object.assign(value, { db: undefined });
+
+const cases = {
+  'keeps hidden fields exactly': {
+    stored: '{"on":false,"db":{"port":1,"id":76561197980428154},"__proto__":["staff"]}',
+    result: '{"on":true,"db":{"port":1,"id":76561197980428154},"__proto__":["staff"]}',
+  },
+  'removes a known field': {
+    change: removeDb,
+    stored: '{"on":false,"db":{"port":1,"tls":1},"x":1}',
+    result: '{"on":false,"x":1}',
+  },
+  'lets the callback set a hidden field': {
+    change: (value) => ({ ...value, x: 2 }),
+    stored: '{"on":false,"x":1}',
+    result: '{"on":false,"x":2}',
+  },
+  'is silent if an array has no hidden fields': {
+    stored: '{"on":false,"rules":[{"id":1}]}',
+    result: '{"on":true,"rules":[{"id":1}]}',
+  },
+  'warns about fields in arrays': {
+    stored: '{"on":false,"rules":[{"id":1,"to":2}],"x":1}',
+    result: '{"on":true,"rules":[{"id":1}],"x":1}',
+    lost: ['rules[].to'],
+  },
+  'drops a field that would undo the change': {
+    codec: codecs.schema(renamed),
+    stored: '{"enabled":false}',
+    result: '{"on":true}',
+    lost: ['enabled'],
+  },
+  'does not merge for a custom codec': {
+    codec: custom,
+    stored: '{"on":false,"x":1}',
+    result: '{"on":true}',
+    lost: ['x'],
+  },
+  'replaces JSON text as given': {
+    codec: codecs.text,
+    change: () => '{ }',
+    stored: '{"x":1}',
+    result: '{ }',
+  },
+};
+
+for (const [name, one] of Object.entries(cases)) {
+  test(`modify ${name}`, async (t) => {
+    const { codec = codecs.schema(flag), change = enable, stored, result, lost = [] } = one;
+    const warnings = warningsOf(t);
+    const client = connect(t, await startMember(t));
+    for (const key of ['a', 'b']) {
+      await client.put(`flags/${key}`, stored);
+      await new Space(client, 'flags/', codec).modify(key, change);
+      assert.equal((await client.get(`flags/${key}`)).value, result);
+    }
+    assert.deepEqual(
+      warnings.map((text) => /dropping "(.*)" from "flags\/a"/.exec(text)?.[1]),
+      lost,
+    );
+  });
+}
