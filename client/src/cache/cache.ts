@@ -299,7 +299,7 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
         for (const event of events) this.#apply(event);
         if (isFirst) this.#revision = 0;
         this.#reached(revision);
-        if (events.length > 0) this.#notify();
+        if (events.length > 0 || isFirst) this.#notify();
         if (isFirst) synced();
       }
       this.#finish(new ClosedError('the cache is closed'));
@@ -406,6 +406,8 @@ export interface CacheOwner<Shaped>
    * rejects.
    */
   avoidRefusal?(): Promise<boolean>;
+  /** If set, a timeout calls this and opens the cache empty and stale, instead of failing. */
+  readonly onOpenTimeout?: ((reason: LockstepError) => void) | undefined;
   /** Reports why the cache is stale. Default: emits a process warning. */
   readonly report?: ((reason: LockstepError) => void) | undefined;
 }
@@ -462,9 +464,13 @@ export function startCache<Shaped>(
     describe: () => describeFailures(currentFailures(wire)),
   });
   const opened = new Promise<LiveCache<Shaped>>((resolve, reject) => {
-    const { cancel } = startTimeout(wire.clock, timeoutMs, () =>
-      giveUp(unavailable(`could not load the range within ${timeoutMs} ms`, wire.failures())),
-    );
+    const { cancel } = startTimeout(wire.clock, timeoutMs, () => {
+      const error = unavailable(`could not load the range within ${timeoutMs} ms`, wire.failures());
+      if (owner.onOpenTimeout === undefined) return giveUp(error);
+      phase = 'open';
+      owner.onOpenTimeout(error);
+      resolve(cache);
+    });
     giveUp = (reason) => {
       cancel();
       cache.close();

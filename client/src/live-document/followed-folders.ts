@@ -18,7 +18,7 @@ import { covers, readUnwatchedShape, type ShapeReading } from './unwatched-shape
 
 type WatchOptions = CallOptions &
   LockFilterOption &
-  Pick<CacheOwner<KeyValue>, 'report' | 'beforeChanges'>;
+  Pick<CacheOwner<KeyValue>, 'report' | 'onOpenTimeout' | 'beforeChanges'>;
 type Folders = readonly [prefix: string, defaults?: string | undefined];
 
 /** An import can change a type without changing any key that the user may watch. */

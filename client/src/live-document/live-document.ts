@@ -11,8 +11,10 @@ import { checkedOptions, type OptionRules, rule } from '../options/option-rules.
 import { warn } from '../options/option-warnings.ts';
 import { checkedClient } from '../recipe-support/client-internals.ts';
 import { mayBeRounded } from '../space/exact-numbers.ts';
+import { isStandardSchema, type StandardSchema } from '../space/standard-schema.ts';
 import { type FollowedFolders, followFolders, outerIn, settingsAmong } from './followed-folders.ts';
 import { LostKeys } from './lost-keys.ts';
+import { ValidValue } from './valid-value.ts';
 
 export interface DocumentOptions extends CallOptions {
   /**
@@ -22,24 +24,45 @@ export interface DocumentOptions extends CallOptions {
   readonly defaults?: string | undefined;
 }
 
-const optionRules: OptionRules<DocumentOptions> = {
+export interface FallbackOptions<Value> extends DocumentOptions {
+  /**
+   * The value to start with if the folder cannot be loaded within `timeoutMs`, or does not match
+   * `schema`. The document emits a warning, and is stale until it has a valid value from the store.
+   * The fallback passes through `schema`, so `{}` selects the schema's defaults.
+   */
+  readonly fallback?: Value | undefined;
+}
+
+export interface SchemaOptions<Value> extends FallbackOptions<object> {
+  /**
+   * A synchronous Standard Schema, such as a zod schema, that supplies the type, defaults and
+   * coercion. After an invalid update, the document keeps its last valid value and emits a warning
+   * that names the key.
+   */
+  readonly schema: StandardSchema<Value>;
+}
+
+const optionRules: OptionRules<SchemaOptions<unknown>> = {
   timeoutMs: rule.ms,
   signal: rule.signal,
-  defaults: rule.filledText,
+  defaults: { ...rule.filledText, must: 'the name of a folder; for default values, use schema' },
+  schema: {
+    must: 'a Standard Schema, such as z.object({ port: z.number() })',
+    accepts: isStandardSchema,
+  },
+  fallback: rule.object,
 };
 
 const namedKeysMax = 10;
 
 interface Content<Value> {
-  readonly text: string;
   readonly value: Value;
   readonly omitted: readonly string[];
 }
 
 /**
  * A folder's keys as a single object that stays up to date, the same object that `lockstep export`
- * prints as JSON. The `Value` type is not checked at run time; set a schema on the folder to
- * enforce it.
+ * prints as JSON. Pass `schema` to validate it, and `fallback` to start during an outage.
  *
  * Like a {@link LiveCache}, a document may go stale but keeps running until your code stops it.
  */
@@ -47,6 +70,7 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
   readonly #followed: FollowedFolders;
   readonly #cache: LiveCache;
   readonly #lost: LostKeys;
+  readonly #valid: ValidValue<Value>;
   readonly #clock: Clock;
   /** The folder and its defaults folder. */
   readonly #folders: readonly string[];
@@ -59,26 +83,44 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
 
   /**
    * Resolves once the folder has been loaded. An empty folder yields an empty object.
-   * @throws UnavailableError on timeout; DeniedError; the signal's abort reason.
+   * @throws UnavailableError on timeout, or DecodeError if the folder does not match `schema`,
+   * unless `fallback` is set.
+   * @throws UnauthenticatedError, DeniedError or the signal's abort reason, even with `fallback`.
    */
-  static async open<Value = Record<string, unknown>>(
+  static open<Value>(
     client: Client,
     folder: string,
-    given: DocumentOptions = {},
+    options: SchemaOptions<Value>,
+  ): Promise<LiveDocument<Value>>;
+  static open<Value = Record<string, unknown>>(
+    client: Client,
+    folder: string,
+    options?: FallbackOptions<Value>,
+  ): Promise<LiveDocument<Value>>;
+  static async open<Value>(
+    client: Client,
+    folder: string,
+    given: FallbackOptions<unknown> & Partial<Pick<SchemaOptions<Value>, 'schema'>> = {},
   ): Promise<LiveDocument<Value>> {
     const what = 'LiveDocument.open()';
     checkedClient(what, client);
-    const { defaults, ...call } = checkedOptions(what, given, optionRules);
+    if (isStandardSchema(given))
+      throw invalid('pass the schema as an option: LiveDocument.open(client, folder, { schema })');
+    const { defaults, schema, fallback, ...call } = checkedOptions(what, given, optionRules);
     if (typeof folder !== 'string')
       throw invalid(`${what} requires a folder, such as 'config/web/'`);
     const prefix = folderPrefix(folder);
     const others = defaults === undefined ? undefined : folderPrefix(defaults);
     const folders = others === undefined ? [prefix] : [prefix, others];
+    const valid = new ValidValue(prefix, schema, fallback);
+    const warnOfFallback = ({ message }: Error): void =>
+      warn(`LiveDocument for "${prefix}" is using its fallback until it catches up: ${message}`);
     const lost = new LostKeys(client, folders);
     let followed: FollowedFolders | undefined;
     followed = await followFolders(client, [prefix, others], {
       ...call,
       withShapes: true,
+      onOpenTimeout: valid.isFallback ? warnOfFallback : undefined,
       beforeChanges(changes) {
         const wasComplete = lost.keys.size === 0;
         lost.apply(changes, followed);
@@ -92,18 +134,29 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
           `LiveDocument for "${prefix}" is stale and will keep its last value until it catches up: ${message}`,
         ),
     });
-    return new LiveDocument(followed, lost, folders, client.clock);
+    try {
+      const document = new LiveDocument(followed, lost, valid, folders, client.clock);
+      // Validate every revision, so that the last valid value doesn't depend on when it is read.
+      if (schema !== undefined || valid.isFallback)
+        followed.cache.subscribe(() => document.#state());
+      return document;
+    } catch (error) {
+      followed.cache.close();
+      throw error;
+    }
   }
 
   private constructor(
     followed: FollowedFolders,
     lost: LostKeys,
+    valid: ValidValue<Value>,
     folders: readonly string[],
     clock: Clock,
   ) {
     this.#followed = followed;
     this.#cache = followed.cache;
     this.#lost = lost;
+    this.#valid = valid;
     this.#folders = folders;
     this.#clock = clock;
     this.#cache.subscribe(() => {
@@ -128,16 +181,18 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     return this.#current().omitted;
   }
 
+  /** The store revision that the document has caught up to; 0 until the folder is loaded. */
   get revision(): number {
     return this.#cache.revision;
   }
 
   /**
-   * Like {@link LiveCache.isStale}, but also true after the store loses its data. In that case,
-   * `value` retains each lost key until it is written again or its folder is imported.
+   * Like {@link LiveCache.isStale}, but also true while `value` is the fallback, and after the
+   * store loses its data. In that case, `value` retains each lost key until it is written again or
+   * its folder is imported. An invalid update does not make the document stale.
    */
   get isStale(): boolean {
-    return this.#cache.isStale || this.#lost.keys.size > 0;
+    return this.#cache.isStale || this.#valid.isFallback || this.#lost.keys.size > 0;
   }
 
   /**
@@ -152,7 +207,7 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
       cancel = undefined;
       const before = seen;
       seen = this.#state();
-      if (seen !== before) changed();
+      if (seen.some((part, at) => part !== before[at])) changed();
     };
     const stop = this.#cache.subscribe(() => {
       cancel ??= this.#clock.after(0, compare);
@@ -177,18 +232,20 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     this.close();
   }
 
-  #state(): string {
+  #state(): readonly unknown[] {
     try {
-      const { text, omitted } = this.#current();
-      return `${this.isStale} ${JSON.stringify(omitted)} ${text}`;
+      const { value, omitted } = this.#current();
+      return [value, this.isStale, JSON.stringify(omitted)];
     } catch (error) {
       // The subscriber gets this error when it reads `value`.
-      return String(error);
+      return [String(error)];
     }
   }
 
   #current(): Content<Value> {
     if (this.#content !== undefined && !this.#isOutdated) return this.#content;
+    const { fallback } = this.#valid;
+    if (fallback !== undefined && this.revision === 0) return { value: fallback, omitted: [] };
     const omitted: string[] = [];
     const layers = this.#folders.map((folder) => this.#layerOf(folder, omitted));
     const { document, displaced } = layeredDocument(layers[0] as AgedLayer, layers[1]);
@@ -198,11 +255,7 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     this.#warnOfInexact(
       mayBeRounded.test(text) ? inexactKeys(document, this.#folders, layers) : new Set(),
     );
-    const value: Value =
-      text === this.#content?.text
-        ? this.#content.value
-        : JSON.parse(text, (_, one: unknown) => Object.freeze(one));
-    this.#content = { text, value, omitted };
+    this.#content = { value: this.#valid.update(text), omitted };
     this.#isOutdated = false;
     return this.#content;
   }

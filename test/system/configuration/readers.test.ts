@@ -369,3 +369,28 @@ test('a document follows a restore that lacks its whole folder', async (t) => {
   await store.replace('restore');
   await eventually(() => [live.value, live.isStale], [{}, false]);
 });
+
+test('a fallback does not hide wrong credentials or permissions, even after an outage', async (t) => {
+  const warnings = warningsOf(t);
+  await using store = await startStore();
+  await store.auth.enable();
+  for (const [password, reason] of [
+    ['wrong', /authentication failed/],
+    ['secret', /permission denied/],
+  ]) {
+    let connect = () => {};
+    const credentials = new Promise((resolve) => {
+      connect = () => resolve({ name: 'ada', password });
+    });
+    await using client = new Client({
+      ...quick,
+      endpoints: store.endpoints,
+      auth: () => credentials,
+    });
+    const live = await LiveDocument.open(client, 'other/', { fallback: { a: 1 }, timeoutMs: 1 });
+    connect();
+    await eventually(() => reason.test(warnings.at(-1)), true);
+    assert.deepEqual([live.value, live.isStale], [{ a: 1 }, true]);
+    await assert.rejects(LiveDocument.open(client, 'other/', { fallback: {} }), reason);
+  }
+});
