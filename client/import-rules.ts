@@ -29,7 +29,7 @@ const layers: readonly Layer[] = [
   },
   { folder: 'connection', nodeFiles: ['dns-discovery-node.ts'], node: ['dns', 'dns/promises'] },
   { folder: 'calls' },
-  { folder: 'kv' },
+  { folder: 'kv', nodeFiles: ['awaited-txns-node.ts'] },
   { folder: 'watch' },
   { folder: 'core', nodeFiles: ['env-options-node.ts', 'option-checks-node.ts'], node: ['fs'] },
   { folder: 'admin' },
@@ -54,7 +54,7 @@ const layers: readonly Layer[] = [
     nodeFiles: ['npm-and-pm2-node.ts', 'signals-node.ts'],
     node: ['fs', 'os', 'worker_threads'],
   },
-  { folder: 'platform', nodeFiles: ['platform-node.ts'], node: ['os'] },
+  { folder: 'platform', nodeFiles: ['inspect-node.ts', 'platform-node.ts'], node: ['os'] },
 ];
 
 const portableName = ({ folder }: Layer) => `client/${folder}`;

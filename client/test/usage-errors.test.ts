@@ -1,6 +1,16 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { Client, type ClientOptions, InvalidError, Session } from '@lockstep/client';
+import { inspect } from 'node:util';
+import {
+  Client,
+  type ClientOptions,
+  codecs,
+  compare,
+  InvalidError,
+  op,
+  Session,
+  Space,
+} from '@lockstep/client';
 import { connect, startMember } from '../../test/support/clients.ts';
 
 function warningsOf(t: TestContext): string[] {
@@ -59,4 +69,62 @@ test('an unknown field of a transaction causes a warning', async (t) => {
   const client = connect(t, await startMember(t));
   await client.txn({ sucess: [] } as object);
   assert.deepEqual(warnings, ['txn() has no option "sucess"; did you mean success?']);
+});
+
+test('watch takes keys and options, like range', async (t) => {
+  const client = connect(t, await startMember(t));
+  for (const key of ['a/0', 'a/1']) await client.put(key, key);
+  const space = new Space(client, 'a/', codecs.text);
+  for (const [of, keys] of [
+    [client, 'a/1'],
+    [client, { prefix: 'a/1' }],
+    [space, '1'],
+    [space, { from: '1' }],
+  ]) {
+    const stop = new AbortController();
+    const events = of.watch(keys, { initial: true, signal: stop.signal })[Symbol.asyncIterator]();
+    assert.match(inspect((await events.next()).value), /key: '(a\/)?1',.*value: 'a\/1'/s);
+    stop.abort();
+    await assert.rejects(events.next(), { name: 'AbortError' });
+    assert.throws(() => of.watch(keys, () => {}), /use for await \(const event of watch/);
+  }
+});
+
+test('common mistakes fail with the right call, and write nothing', async (t) => {
+  const client = connect(t, await startMember(t));
+  await assert.rejects(client.leases.grant(10), /use leases.grant\(\{ ttl: 10 \}\)/);
+  await assert.rejects(client.leases.revoke(), InvalidError);
+  await assert.rejects(client.put('a', {}), /JSON.stringify/);
+  await assert.rejects(new Space(client, '').put('a', 1), /codecs.json\(\)/);
+  const success = [op.put('a', '')];
+  for (const request of [success, { compare: compare.exists('a'), success }])
+    await assert.rejects(client.txn(request), /compare: \[\.\.\.\]/);
+  assert.equal(await client.get('a'), undefined);
+});
+
+test('results print with their documented fields, even if they cannot be decoded', async (t) => {
+  const client = connect(t, await startMember(t));
+  await client.put('a', Uint8Array.of(255));
+  assert.match(inspect(await client.get('a')), /^KeyValue \{\s+key: 'a',\s+valueBytes: .*255/);
+  assert.match(
+    inspect(await new Space(client, '', codecs.json()).get('a')),
+    /value: .<DecodeError/,
+  );
+});
+
+test('an awaited transaction warns once, unless its builder is used', async (t) => {
+  const warnings = warningsOf(t);
+  const member = await startMember(t);
+  const [careful, careless] = [connect(t, member), connect(t, member)];
+  const prepare = async (client) => client.txn().do(op.put('report', 'done'));
+  const later = await prepare(careful);
+  await connect(t, member).close();
+  await later.commit();
+  await (await prepare(careful)).do(op.get('a')).commit();
+  await careful.close();
+  assert.deepEqual(warnings, []);
+  await Promise.all([prepare(careless), prepare(careless)]);
+  await careless.close();
+  assert.equal(warnings.length, 1);
+  assert.match(warnings[0], /on "report" was awaited but never committed/);
 });

@@ -7,7 +7,7 @@ import {
 } from '@lockstep/client/protocol';
 import type { CallOptions } from '../calls/call.ts';
 import type { Client } from '../core/client.ts';
-import { invalid, LockstepError, WatchCompactedError } from '../errors/errors.ts';
+import { invalid, LockstepError, nullOptions, WatchCompactedError } from '../errors/errors.ts';
 import { KeyValue, type Selector, wireSelector } from '../kv/key-value.ts';
 import { WatchEvent } from '../watch/watch.ts';
 import { operatorCalls } from './admin-calls.ts';
@@ -61,6 +61,7 @@ export class KeyHistory {
 
   /** Returns the most recent changes to the selected keys, including deleted keys. */
   async changes(selector: Selector, options: ChangesOptions = {}): Promise<ChangesReply> {
+    if (options === null) throw nullOptions('changes()');
     const { limit = 100, keysOnly } = options;
     if (!Number.isInteger(limit) || limit < 1) throw invalid('limit must be 1 or greater');
     const range = wireSelector(selector);

@@ -63,7 +63,7 @@ export class Maintenance {
 
   /** Clears alarms and returns the cleared ones. */
   async disarm(options: DisarmOptions = {}): Promise<AlarmsReply> {
-    const { memberId, alarm } = options;
+    const { memberId, alarm } = options ?? {};
     return this.#call('maintenance.disarm', { memberId, alarm }, options);
   }
 

@@ -6,6 +6,7 @@ import type {
 } from '@lockstep/client/protocol';
 import type { CallOptions } from '../calls/call.ts';
 import type { Client } from '../core/client.ts';
+import { misuse } from '../errors/errors.ts';
 import { operatorCalls } from './admin-calls.ts';
 
 export interface MembersOptions extends CallOptions {
@@ -40,7 +41,7 @@ export class Members {
 
   /** Lists the members. A member that has never started has an empty name. */
   async list(options: MembersOptions = {}): Promise<readonly MemberInfo[]> {
-    const params = options.serializable === true ? {} : { linearizable: true };
+    const params = options?.serializable === true ? {} : { linearizable: true };
     return (await this.#call('cluster.members', params, options)).members;
   }
 
@@ -51,6 +52,8 @@ export class Members {
    * `too_many_learners`, `invalid_peer_address`; AmbiguousError.
    */
   add(request: MemberAddRequest, options: CallOptions = {}): Promise<MemberAddResult> {
+    if (request?.peerAddress === undefined)
+      return Promise.reject(misuse("add({ peerAddress: 'host:2380' })"));
     const { peerAddress, learner } = request;
     return this.#call('cluster.memberAdd', { peerAddress, learner }, options);
   }

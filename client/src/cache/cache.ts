@@ -1,10 +1,11 @@
 import { inBackground } from '#platform';
 import type { Clock } from '../base/clock.ts';
+import { isObject } from '../base/is-object.ts';
 import { startTimeout } from '../base/timeout.ts';
 import type { CallOptions } from '../calls/call.ts';
 import type { Client } from '../core/client.ts';
 import { type Wire, wireOf } from '../core/wire.ts';
-import { ClosedError, DeadlineError, type LockstepError } from '../errors/errors.ts';
+import { ClosedError, DeadlineError, type LockstepError, misuse } from '../errors/errors.ts';
 import {
   type Bytes,
   type KeyValue,
@@ -122,6 +123,7 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
     given: CacheOptions & DecodeOptions = {},
   ): Promise<LiveCache<Shaped> | LiveCache> {
     const options = checkedOptions('LiveCache.open()', given, optionRules);
+    if (!isObject(of as unknown)) throw misuse("LiveCache.open(client, { prefix: 'config/' })");
     const owner = { leavesOut: isShapeKey, beforeChanges: warnOfLoss };
     if (!('shape' in of)) {
       const cache = await startCache(of, [range], options, { shape: (kv) => kv, ...owner }).opened;
@@ -134,7 +136,9 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
     return startCache(of.client, [of.selector(range)], options, { shape, ...owner }).opened;
   }
 
+  /** @internal Use {@link open}. */
   constructor(source: CacheSource<Entry>) {
+    if (typeof source?.describe !== 'function') throw misuse('await LiveCache.open(client, range)');
     this.#source = source;
     this.#waiters = new RevisionWaiters(source.clock);
     this.#state = { kind: 'stale', since: source.clock.now() };
@@ -196,6 +200,7 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
       options,
       optionRules,
     );
+    if (Number.isNaN(Number(revision))) throw misuse('waitFor(reply.header.revision)');
     signal?.throwIfAborted();
     if (this.#state.kind === 'closed') throw this.#state.reason;
     if (revision <= this.#revision) return;
@@ -218,7 +223,7 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
   async *changes(
     options: { readonly signal?: AbortSignal | undefined } = {},
   ): AsyncGenerator<CacheChange<Entry>, void, undefined> {
-    const { signal } = options;
+    const { signal } = options ?? {};
     const dirty = new Map([...this.#slots].map(([id, { kv }]) => [id, kv]));
     const reader: Reader = { dirty, wake: undefined };
     const abort = (): void => reader.wake?.();
@@ -254,6 +259,7 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
    * as React expects: `useSyncExternalStore(cache.subscribe, () => cache.get('color'))`.
    */
   readonly subscribe = (changed: () => void): (() => void) => {
+    if (typeof changed !== 'function') throw misuse('subscribe(() => { ... })');
     // Wrap it in a new function, so that the same listener can subscribe twice.
     const listener = (): void => changed();
     this.#listeners.add(listener);
@@ -284,7 +290,7 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
   }
 
   /**
-   * Applies watch events until the watch stops. Calls `synced` once the whole range has been
+   * @internal Applies watch events until the watch stops. Calls `synced` once the whole range has been
    * loaded. Never rejects.
    */
   async follow(synced: () => void): Promise<void> {
@@ -308,7 +314,7 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
     }
   }
 
-  /** Called when a member starts or stops serving the watch. */
+  /** @internal Called when a member starts or stops serving the watch. */
   running(isRunning: boolean): void {
     const { copy, watch } = this.#source;
     const isResumed = this.#checking !== undefined;
@@ -324,7 +330,7 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
   }
 
   /**
-   * Called when the store rejects the watch. Returns true for the first rejection since the cache
+   * @internal Called when the store rejects the watch. Returns true for the first rejection since the cache
    * was last up to date.
    */
   refused(refusal: LockstepError): boolean {

@@ -75,8 +75,10 @@ export function newCall<Name extends MethodName>(
 export function frameOf({ frame, ticket, turn }: Call, offersTurns?: boolean): string {
   let more = turn !== undefined && offersTurns ? `,"turn":${turn}` : '';
   if (ticket !== undefined) more += `,"once":${ticket.ledger.once(ticket)}`;
-  // These methods always have at least one other parameter.
-  return more === '' ? frame : `${frame.slice(0, -2)}${more}}}`;
+  if (more === '') return frame;
+  // The params are empty if a JavaScript caller has omitted a required argument.
+  const start = frame.slice(0, -2);
+  return `${start}${start.endsWith('{') ? more.slice(1) : more}}}`;
 }
 
 export function isTooLarge(frame: string, bytesMax: number): boolean {

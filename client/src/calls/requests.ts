@@ -24,6 +24,7 @@ import {
   errorFromWire,
   invalid,
   LockstepError,
+  nullOptions,
   UnavailableError,
 } from '../errors/errors.ts';
 import { describeFailures, type Failures, unavailable } from '../transport/connection-failures.ts';
@@ -122,6 +123,7 @@ export class Requests {
     changes = changesStore(method),
     turn?: string,
   ): Promise<ResultOf<Name>> {
+    if (options === null) return Promise.reject(nullOptions(method));
     const { signal, timeoutMs = this.#settings.callTimeoutMs } = options;
     const { phase } = this.#link.life.state;
     // A lease that is granted while the client closes must still be revoked.

@@ -2,6 +2,7 @@ import {
   checkedClientOptions,
   checkedCloseOptions,
   checkedReadyOptions,
+  reportAwaitedTxns,
   withVariables,
 } from '#platform';
 import { type Clock, onAbort } from '../base/clock.ts';
@@ -9,7 +10,7 @@ import { isObject } from '../base/is-object.ts';
 import { startTimeout } from '../base/timeout.ts';
 import type { CallOptions } from '../calls/call.ts';
 import type { ConnectionStatus } from '../connection/connection-status.ts';
-import { ClosedError, invalid } from '../errors/errors.ts';
+import { ClosedError, invalid, misuse } from '../errors/errors.ts';
 import * as changes from '../kv/conditional-writes.ts';
 import { type Bytes, type KeyValue, type Selector, wireSelector } from '../kv/key-value.ts';
 import { checkKeyOptions } from '../kv/option-names.ts';
@@ -44,9 +45,16 @@ import {
   txnOutcome,
   txnParams,
 } from '../kv/txn.ts';
-import { TxnBuilder } from '../kv/txn-builder.ts';
+import { type RunTxn, TxnBuilder } from '../kv/txn-builder.ts';
 import { unavailable } from '../transport/connection-failures.ts';
-import { type skipped, Watch, type WatchEvent, type WatchRequest } from '../watch/watch.ts';
+import {
+  type skipped,
+  Watch,
+  type WatchEvent,
+  type WatchOptions,
+  type WatchRequest,
+} from '../watch/watch.ts';
+import { watchRequest } from '../watch/watch-request.ts';
 import type { ClientOptions, CloseOptions } from './client-options.ts';
 import { Leases } from './leases.ts';
 import { bindWire, Wire } from './wire.ts';
@@ -65,6 +73,7 @@ import { bindWire, Wire } from './wire.ts';
 export class Client implements AsyncDisposable {
   readonly leases: Leases;
   readonly #wire: Wire;
+  readonly #runTxn: RunTxn = (request, options) => this.#txn(request, options);
 
   /**
    * Creates a client from the same environment variables as the `lockstep` CLI:
@@ -124,7 +133,7 @@ export class Client implements AsyncDisposable {
   connections(
     options: { readonly signal?: AbortSignal | undefined } = {},
   ): AsyncGenerator<ConnectionStatus, void, undefined> {
-    return this.#wire.statuses.read(options.signal);
+    return this.#wire.statuses.read(options?.signal);
   }
 
   /**
@@ -194,6 +203,7 @@ export class Client implements AsyncDisposable {
     value: Bytes,
     options: changes.UpdateOptions,
   ): Promise<changes.WrittenReply> {
+    if (!isObject(options)) throw misuse('update(key, value, { ifRevision: kv.modRevision })');
     checkKeyOptions('update()', options);
     return changes.update(this, key, value, options);
   }
@@ -209,9 +219,9 @@ export class Client implements AsyncDisposable {
    */
   modify(
     key: Bytes,
-    change: Parameters<typeof changes.modify>[2],
+    change: (current: KeyValue | undefined) => Promise<changes.NextValue> | changes.NextValue,
     options: CallOptions & { readonly lease?: string | undefined } = {},
-  ): ReturnType<typeof changes.modify> {
+  ): Promise<{ readonly kv: KeyValue | undefined; readonly revision: number }> {
     return changes.modify(this, key, change, options);
   }
 
@@ -288,7 +298,7 @@ export class Client implements AsyncDisposable {
     options: CallOptions = {},
   ): Promise<TxnReply<Operations, Operations>> | TxnBuilder<readonly [], readonly []> {
     if (request !== undefined) return this.#txn(request, options);
-    return new TxnBuilder((built, how) => this.#txn(built, how), [], [], []);
+    return new TxnBuilder(this.#runTxn, [], [], []);
   }
 
   async #txn<const Success extends Operations, const Failure extends Operations>(
@@ -302,9 +312,14 @@ export class Client implements AsyncDisposable {
     return { header: result.header, ...txnOutcome(request, result) };
   }
 
-  /** Watches keys; see {@link Watch}. @throws InvalidError. */
-  watch(request: WatchRequest): Watch {
-    return this.watchAs(request, (event) => event);
+  /**
+   * Watches a key or a range; see {@link Watch}. To watch several ranges, pass `{ ranges }`.
+   * @throws InvalidError.
+   */
+  watch(keys: Selector, options?: WatchOptions): Watch;
+  watch(request: WatchRequest, options?: WatchOptions): Watch;
+  watch(keys: Selector | WatchRequest, options?: WatchOptions): Watch {
+    return this.watchAs(watchRequest(keys, options) as WatchRequest, (event) => event);
   }
 
   /** Like {@link watch}, but converts each event with `shape`. */
@@ -312,6 +327,8 @@ export class Client implements AsyncDisposable {
     request: WatchRequest,
     shape: (event: WatchEvent) => Event | typeof skipped,
   ): Watch<Event> {
+    if (!isObject(request) || typeof shape !== 'function')
+      throw misuse("watchAs({ prefix: 'a/' }, (event) => event.key)");
     checkKeyOptions('watch()', request);
     return new Watch(this.#wire.watch(rangesOf(request), request), shape);
   }
@@ -333,6 +350,7 @@ export class Client implements AsyncDisposable {
    */
   async close(options: CloseOptions = {}): Promise<void> {
     await this.#wire.life.close(this.#wire, checkedCloseOptions(options).drainMs);
+    reportAwaitedTxns(this.#runTxn);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -342,5 +360,6 @@ export class Client implements AsyncDisposable {
 
 function rangesOf(request: WatchRequest): ReturnType<typeof wireSelector>[] {
   const selectors = 'ranges' in request ? request.ranges : [request];
+  if (!Array.isArray(selectors)) throw misuse("watch({ ranges: ['a', { prefix: 'b/' }] })");
   return selectors.map(wireSelector);
 }

@@ -8,7 +8,7 @@ import type {
 import { checkLeaseRequest } from '#platform';
 import type { CallOptions } from '../calls/call.ts';
 import type { Requests } from '../calls/requests.ts';
-import { errorFromCode } from '../errors/errors.ts';
+import { errorFromCode, misuse } from '../errors/errors.ts';
 import { pickSet } from '../kv/params.ts';
 
 export interface LeaseRequest {
@@ -45,8 +45,10 @@ export class Leases {
     this.#requests = requests;
   }
 
-  /** @throws LockstepError `lease_exists`, `lease_ttl_too_large`; AmbiguousError. */
+  /** Creates a lease. @throws LockstepError `lease_exists`, `lease_ttl_too_large`; AmbiguousError. */
   grant(request: LeaseRequest, options: CallOptions = {}): Promise<LeaseGrantResult> {
+    if (typeof request?.ttl !== 'number')
+      return Promise.reject(misuse('leases.grant({ ttl: 10 }), with the TTL in seconds'));
     checkLeaseRequest(request);
     const { ttl, id } = request;
     return this.#requests.call('lease.grant', { ttl, id }, options);

@@ -18,7 +18,7 @@ import { dispatch, type Receiver } from '../connection/incoming-frames.ts';
 import { Link } from '../connection/link.ts';
 import { type ClientAuth, Login, loginId } from '../connection/login.ts';
 import { StoreIdentity } from '../connection/store-identity.ts';
-import { ClosedError, invalid } from '../errors/errors.ts';
+import { ClosedError, invalid, misuse } from '../errors/errors.ts';
 import { currentValue } from '../options/option-value.ts';
 import { describeFailures, type Failures } from '../transport/connection-failures.ts';
 import {
@@ -203,6 +203,8 @@ export class Wire {
    * @throws InvalidError if the scheme is not known yet, because the endpoints are in the DNS.
    */
   endpointOf(address: string): string {
+    if (typeof address !== 'string')
+      throw misuse("'host:port' or undefined for the endpoint, followed by the options");
     if (address.includes('://')) return address;
     const known = [this.endpoint, ...this.endpoints].find((one) => one && !isDomain(one));
     if (known === undefined)

@@ -307,3 +307,12 @@ export function quoteKey(key: KeySelector['key']): string {
   const text = JSON.stringify(key ?? '');
   return text.length <= 80 ? text : `${text.slice(0, 76)}..."`;
 }
+
+/** For arguments that the types rule out, but that JavaScript callers may pass. */
+export function misuse(example: string): InvalidError {
+  return invalid(`invalid arguments; use ${example}`);
+}
+
+export function nullOptions(what: string): InvalidError {
+  return invalid(`${what}: the options are null; omit them, or pass an object`);
+}

@@ -1,6 +1,7 @@
 /** Conditional writes of a single key, each in one transaction. */
+import { isObject } from '../base/is-object.ts';
 import type { CallOptions } from '../calls/call.ts';
-import { ConflictError, invalid, KeyExistsError, quoteKey } from '../errors/errors.ts';
+import { ConflictError, invalid, KeyExistsError, misuse, quoteKey } from '../errors/errors.ts';
 import { type Bytes, KeyValue, type Selector, toWireBytes } from './key-value.ts';
 import { checkKeyOptions } from './option-names.ts';
 import type { DeleteOptions, DeleteReply, HeaderReply, PutOptions, PutReply } from './options.ts';
@@ -8,8 +9,11 @@ import { refuseCondition } from './params.ts';
 import { compare, type Operation, op } from './txn.ts';
 import type { TxnBuilder } from './txn-builder.ts';
 
-/** Return this from the {@link modify} callback to delete the key. */
+/** Return this from the {@link Client.modify} callback to delete the key. */
 export const deleteKey: unique symbol = Symbol('delete the key');
+
+/** The new value, `deleteKey`, or undefined to leave the key unchanged. */
+export type NextValue = Bytes | typeof deleteKey | undefined;
 
 export interface UpdateOptions extends PutOptions {
   /** Write only if this is the key's current modRevision. */
@@ -106,7 +110,8 @@ async function writeIf<Outcome extends { readonly revision: number }>(
 /** Returns the key of a selector. @throws InvalidError if it selects a range. */
 function singleKey(selector: Selector): Bytes {
   if (typeof selector === 'string' || selector instanceof Uint8Array) return selector;
-  if ('key' in selector && selector.rangeEnd === undefined) return selector.key;
+  if (isObject(selector) && 'key' in selector && selector.rangeEnd === undefined)
+    return selector.key;
   throw invalid('ifRevision requires a single key; for a range, use txn().if(...)');
 }
 
@@ -114,11 +119,10 @@ function singleKey(selector: Selector): Bytes {
 export async function modify(
   client: TxnClient,
   key: Bytes,
-  change: (
-    current: KeyValue | undefined,
-  ) => Promise<Bytes | typeof deleteKey | undefined> | Bytes | typeof deleteKey | undefined,
+  change: (current: KeyValue | undefined) => Promise<NextValue> | NextValue,
   options: CallOptions & { readonly lease?: string | undefined },
 ): Promise<{ readonly kv: KeyValue | undefined; readonly revision: number }> {
+  if (typeof change !== 'function') throw misuse('modify(key, (current) => newValue)');
   refuseCondition(options);
   checkKeyOptions('modify()', options);
   const { lease, timeoutMs, signal } = options;

@@ -23,8 +23,11 @@ export type Selector =
   | { readonly prefix: Bytes }
   | { readonly fromKey: Bytes };
 
+/** A key, its value and its metadata. To copy it, use {@link toJSON} rather than spread syntax. */
 export class KeyValue {
+  /** @internal */
   readonly wireKey: WireBytes;
+  /** @internal */
   readonly wireValue: WireBytes;
   /** The revision at which the key was last created. */
   readonly createRevision: number;
@@ -39,6 +42,7 @@ export class KeyValue {
   /** The user who wrote this version. Undefined if authentication was disabled at the time. */
   readonly author: string | undefined;
 
+  /** @internal */
   constructor(wire: WireKeyValue) {
     this.wireKey = wire.key;
     this.wireValue = wire.value;
@@ -114,7 +118,12 @@ function lengthOf(wire: WireBytes): number {
  */
 export function toWireBytes(bytes: Bytes): WireBytes {
   if (typeof bytes === 'string') return bytes;
-  if (!ArrayBuffer.isView(bytes)) throw invalid(`${bytes} is not a string or Uint8Array`);
+  if (!ArrayBuffer.isView(bytes)) {
+    const what = Object(bytes) === bytes ? `the ${typeof bytes}` : String(bytes);
+    throw invalid(
+      `${what} is not a string or Uint8Array; pass keys and values as in put('key', JSON.stringify(value))`,
+    );
+  }
   return wireFromBytes(bytesFromArray(bytes));
 }
 
@@ -123,17 +132,24 @@ export function wireSelector(selector: Selector): KeySelector {
   if (typeof selector === 'string' || selector instanceof Uint8Array) {
     return { key: toWireBytes(selector) };
   }
+  if (typeof selector !== 'object' || selector === null) throw invalidSelector();
   if ('prefix' in selector) return { prefix: toWireBytes(selector.prefix) };
   if ('fromKey' in selector) {
     // Keys cannot be empty on the wire; "\0" is the lowest key.
-    const from = selector.fromKey.length === 0 ? '\0' : toWireBytes(selector.fromKey);
+    const from = selector.fromKey?.length === 0 ? '\0' : toWireBytes(selector.fromKey);
     return { key: from, rangeEnd: '\0' };
   }
   if ('key' in selector) {
     const { key, rangeEnd } = selector;
     return { key: toWireBytes(key), rangeEnd: rangeEnd && toWireBytes(rangeEnd) };
   }
-  throw invalid('the selector is invalid; use a key, { key, rangeEnd }, { prefix } or { fromKey }');
+  throw invalidSelector();
+}
+
+function invalidSelector(): LockstepError {
+  return invalid(
+    'the selector is invalid; use a key, { key, rangeEnd }, { prefix } or { fromKey }',
+  );
 }
 
 function text(wire: WireBytes, what: string, accessor: string): string {

@@ -4,6 +4,7 @@
  */
 
 import type { CallOptions } from '../calls/call.ts';
+import { nullOptions } from '../errors/errors.ts';
 import { checkOptionNames } from '../options/option-warnings.ts';
 import type { WatchOptions } from '../watch/watch.ts';
 import type { Selector } from './key-value.ts';
@@ -79,8 +80,9 @@ const hints = {
  * @throws InvalidError if the selector contains a condition.
  */
 export function checkKeyOptions(what: keyof typeof known, options: object, keys?: Selector): void {
+  if (options === null) throw nullOptions(what);
   checkOptionNames(what, options, known[what], hints);
-  if (typeof keys !== 'object' || keys instanceof Uint8Array) return;
+  if (typeof keys !== 'object' || keys === null || keys instanceof Uint8Array) return;
   refuseCondition(keys);
   // The fields of a class instance, such as a pair from `get`, are not misplaced options.
   if (keys.constructor === Object)

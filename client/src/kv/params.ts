@@ -75,7 +75,7 @@ export function deleteParams(selector: Selector, options: DeleteOptions): Delete
  * @throws InvalidError if a write's options include a condition that its request cannot express.
  */
 export function refuseCondition(options: object): void {
-  if ((options as { readonly ifRevision?: unknown }).ifRevision !== undefined)
+  if ((options as { readonly ifRevision?: unknown })?.ifRevision !== undefined)
     throw invalid('only put, update and delete accept ifRevision; in a transaction, use compare');
 }
 
@@ -87,7 +87,7 @@ export function pickSet<Options extends object, const Name extends keyof Options
   checkParams(options);
   const found: { [Each in Name]?: Exclude<Options[Each], undefined> } = {};
   for (const name of names) {
-    const value = options[name];
+    const value = options?.[name];
     if (value) found[name] = value as Exclude<Options[Name], undefined>;
   }
   return found as Required<typeof found>;

@@ -8,7 +8,14 @@ import type {
   TxnResult,
   Compare as WireCompare,
 } from '@lockstep/client/protocol';
-import { EvictedReplyError, invalid, LockstepError } from '../errors/errors.ts';
+import { isObject } from '../base/is-object.ts';
+import {
+  EvictedReplyError,
+  invalid,
+  LockstepError,
+  misuse,
+  nullOptions,
+} from '../errors/errors.ts';
 import { checkOptionNames } from '../options/option-warnings.ts';
 import {
   type Bytes,
@@ -40,7 +47,9 @@ import {
 
 /** A transaction condition, created by {@link compare}. */
 export class Compare {
+  /** @internal */
   readonly wire: WireCompare;
+  /** @internal */
   constructor(wire: WireCompare) {
     this.wire = wire;
   }
@@ -78,11 +87,13 @@ function condition(
 
 /** A transaction operation, created by {@link op}. */
 export class Operation<Result> {
+  /** @internal */
   readonly wire: TxnOperation;
   /** False for read-only operations. */
   readonly changes: boolean;
   readonly #read: (result: TxnOperationResult) => Result | undefined;
 
+  /** @internal */
   constructor(
     wire: TxnOperation,
     changes: boolean,
@@ -101,7 +112,7 @@ export class Operation<Result> {
     });
   }
 
-  /** @throws LockstepError `protocol_violation` if the result belongs to a different kind of operation. */
+  /** @internal @throws LockstepError `protocol_violation` if the result belongs to a different kind of operation. */
   read(result: TxnOperationResult | undefined): Result {
     const read = result && this.#read(result);
     if (read !== undefined) return read;
@@ -123,6 +134,7 @@ export interface GetOutcome {
 /** The timeout and the conditions apply to the whole transaction. */
 type Step<Options> = Omit<Options, 'timeoutMs' | 'signal' | 'ifRevision'>;
 
+/** Writes a key, like {@link Client.put}. */
 function put(key: Bytes, value: Bytes, options?: Step<PutOptions>): Operation<PutOutcome>;
 function put(key: Bytes, value: undefined, options: Step<KeepValueOptions>): Operation<PutOutcome>;
 function put(
@@ -130,11 +142,13 @@ function put(
   value: Bytes | undefined,
   options: Step<PutOptions> = {},
 ): Operation<PutOutcome> {
+  if (options === null) throw nullOptions('op.put()');
   const wire = { put: putParams(key, value, options) };
   checkKeyOptions('op.put()', options);
   return new Operation(wire, true, ({ put: result }) => result && putReply(result));
 }
 
+/** Reads a range, like {@link Client.range}. */
 function range(selector: Selector, options: Step<RangeOptions> = {}): Operation<RangeOutcome> {
   checkKeyOptions('op.range()', options, selector);
   return read(selector, options);
@@ -148,6 +162,7 @@ function read(selector: Selector, options: Step<RangeOptions>): Operation<RangeO
   );
 }
 
+/** Reads a key. The result's `kv` is undefined if the key does not exist. */
 function get(
   key: Bytes,
   options: Step<ReadOptions> & { readonly keysOnly?: boolean | undefined } = {},
@@ -168,12 +183,15 @@ function evictedOutcome(revision: number): GetOutcome {
   };
 }
 
+/** Deletes a key or a range, like {@link Client.delete}. */
 function remove(selector: Selector, options: Step<DeleteOptions> = {}): Operation<DeleteOutcome> {
+  if (options === null) throw nullOptions('op.delete()');
   const wire = { deleteRange: deleteParams(selector, options) };
   checkKeyOptions('op.delete()', options, selector);
   return new Operation(wire, true, ({ deleteRange: result }) => result && deleteReply(result));
 }
 
+/** Runs a nested transaction. */
 function txn<
   const Success extends Operations = readonly [],
   const Failure extends Operations = readonly [],
@@ -188,6 +206,7 @@ function txn<
   );
 }
 
+/** The operations of a transaction. */
 export const op = { put, get, range, delete: remove, txn };
 
 export type Operations = readonly Operation<unknown>[];
@@ -226,10 +245,10 @@ export function txnParams(request: TxnRequest<Operations, Operations>): {
   readonly params: TxnParams;
   readonly changes: boolean;
 } {
+  if (!isObject(request as unknown)) throw misuse(txnExample);
   const { compare: conditions = [], success = [], failure = [] } = request;
+  if (!success || !failure) throw misuse(txnExample);
   for (const name in request) if (!Object.hasOwn(requestFields, name)) checkField(request, name);
-  const wireOf = <Wire>(list: readonly { readonly wire: Wire }[]): Wire[] | undefined =>
-    list.length > 0 ? list.map(({ wire }) => wire) : undefined;
   const params = {
     compare: wireOf(conditions),
     success: wireOf(success),
@@ -237,6 +256,19 @@ export function txnParams(request: TxnRequest<Operations, Operations>): {
     large: request.large || undefined,
   };
   return { params, changes: [...success, ...failure].some(({ changes }) => changes) };
+}
+
+const txnExample =
+  'txn().if(compare.missing(key)).do(op.put(key, value)).commit(), or txn({ compare: [...], success: [...] })';
+
+function wireOf<Wire>(list: readonly { readonly wire: Wire }[]): Wire[] | undefined {
+  // A single condition must not be mistaken for an empty list, which always holds.
+  if (list && !Array.isArray(list)) throw misuse(txnExample);
+  if (!list?.length) return undefined;
+  return list.map((one) => {
+    if (one?.wire === undefined) throw misuse(txnExample);
+    return one.wire;
+  });
 }
 
 const requestFields = { compare: 1, success: 1, failure: 1, large: 1 };

@@ -6,7 +6,7 @@ import type { Client } from '../core/client.ts';
 import { folderPrefix, jsonText } from '../documents/document.ts';
 import { inexactKeys } from '../documents/inexact-numbers.ts';
 import { type AgedLayer, doubtOfTypes, layeredDocument } from '../documents/layers.ts';
-import { invalid } from '../errors/errors.ts';
+import { invalid, misuse } from '../errors/errors.ts';
 import { checkedOptions, type OptionRules, rule } from '../options/option-rules.ts';
 import { warn } from '../options/option-warnings.ts';
 import { checkedClient } from '../recipe-support/client-internals.ts';
@@ -153,6 +153,7 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     folders: readonly string[],
     clock: Clock,
   ) {
+    if (clock === undefined) throw misuse('await LiveDocument.open(client, folder)');
     this.#followed = followed;
     this.#cache = followed.cache;
     this.#lost = lost;
@@ -201,6 +202,7 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
    * unsubscribe function.
    */
   readonly subscribe = (changed: () => void): (() => void) => {
+    if (typeof changed !== 'function') throw misuse('subscribe(() => { ... })');
     let seen = this.#state();
     let cancel: (() => void) | undefined;
     const compare = (): void => {

@@ -7,15 +7,18 @@ import { shared } from '../runtime/process-globals-node.ts';
 import { onStopSignal } from '../shutdown/signals-node.ts';
 import { startDebugLog } from '../tracing/debug-log-node.ts';
 import type { HttpGet } from '../transport/transport.ts';
+import { printDocumentedFields } from './inspect-node.ts';
 import type { Platform } from './platform.ts';
 
 export { checkDomain, lookUpDomain } from '../connection/dns-discovery-node.ts';
 export { withVariables } from '../core/env-options-node.ts';
 export * from '../core/option-checks-node.ts';
+export * from '../kv/awaited-txns-node.ts';
 export * from '../runtime/async-context-node.ts';
 export * from '../tracing/trace-node.ts';
 
 acceptErrorsOfOtherCopies();
+printDocumentedFields();
 startDebugLog();
 
 /**

@@ -10,6 +10,7 @@ import {
   DeniedError,
   invalid,
   LeaseLostError,
+  misuse,
   UnauthenticatedError,
 } from '../errors/errors.ts';
 import { checkedOptions, type OptionRules, rule } from '../options/option-rules.ts';
@@ -304,6 +305,7 @@ export class Session implements AsyncDisposable {
    * not wait for it.
    */
   waitUntil(task: Promise<unknown>, isCaller: () => boolean = () => false): void {
+    if (typeof task?.then !== 'function') throw misuse('waitUntil(promise)');
     const end = tasksOf(wireOf(this.client).life).begin(isCaller, this);
     task.then(end, end);
   }

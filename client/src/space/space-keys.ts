@@ -1,9 +1,12 @@
 import { messageOf } from '../base/error-message.ts';
+import { isObject } from '../base/is-object.ts';
 import { describedFolder } from '../documents/document.ts';
-import { DecodeError } from '../errors/errors.ts';
+import { DecodeError, misuse } from '../errors/errors.ts';
 import type { Bytes, KeyValue, Selector } from '../kv/key-value.ts';
+import { warnOnce } from '../options/option-warnings.ts';
 import { skipped, type WatchEvent } from '../watch/watch.ts';
 import type { Codec } from './codec.ts';
+import { isStandardSchema } from './standard-schema.ts';
 
 /** A key-value pair in a space, with the value decoded and the prefix stripped from the key. */
 export class Entry<Value> {
@@ -11,6 +14,7 @@ export class Entry<Value> {
   readonly #space: SpaceKeys<Value>;
   #decoded: { readonly value: Value } | undefined;
 
+  /** @internal */
   constructor(kv: KeyValue, space: SpaceKeys<Value>) {
     this.kv = kv;
     this.#space = space;
@@ -87,11 +91,20 @@ export class SpaceKeys<Value> {
   }
 
   key(name: string): string {
-    return `${this.prefix}${name}`;
+    const key = `${this.prefix}${name}`;
+    // Numbers, and IDs with their own `toString`, make good keys.
+    if (typeof name !== 'string' && /^(undefined|null|\[object )/.test(`${name}`))
+      warnOnce(
+        `key ${key}`,
+        `a Space is using the key ${JSON.stringify(key)}; pass a string, as in get('name') or list({ prefix: 'a/' })`,
+      );
+    return key;
   }
 
   /** Never selects keys outside the space. */
   selector(range: SpaceRange): Selector {
+    if (!isObject(range))
+      throw misuse("a range such as { prefix: 'a/' } or { from: 'a', to: 'b' }");
     if ('prefix' in range) return { prefix: this.key(range.prefix) };
     if (range.to !== undefined) return { key: this.key(range.from), rangeEnd: this.key(range.to) };
     const end = prefixEnd(this.prefix);
@@ -105,7 +118,7 @@ export class SpaceKeys<Value> {
     } catch (cause) {
       const key = this.key(name);
       throw new DecodeError(
-        `cannot encode the value for ${JSON.stringify(key)}: ${messageOf(cause)}`,
+        `cannot encode the value for ${JSON.stringify(key)}: ${this.#reasonOf(cause)}`,
         {
           key,
           cause,
@@ -120,9 +133,16 @@ export class SpaceKeys<Value> {
     } catch (cause) {
       // `kv.key` throws if the key is not valid UTF-8.
       const key = new TextDecoder().decode(kv.keyBytes);
-      const message = `cannot decode the value of ${JSON.stringify(key)}: ${messageOf(cause)}`;
+      const message = `cannot decode the value of ${JSON.stringify(key)}: ${this.#reasonOf(cause)}`;
       throw new DecodeError(message, { key, bytes: kv.valueBytes, cause });
     }
+  }
+
+  #reasonOf(cause: unknown): string {
+    const { codec } = this;
+    return typeof codec?.decode === 'function' && !isStandardSchema(codec)
+      ? messageOf(cause)
+      : 'the space needs a codec, as in new Space(client, prefix, codecs.json()) or codecs.schema(schema)';
   }
 
   entry(kv: KeyValue): Entry<Value> {
@@ -134,15 +154,11 @@ export class SpaceKeys<Value> {
     onDecodeError: DecodeOptions['onDecodeError'],
   ): SpaceEvent<Value> | typeof skipped {
     if (isShapeKey(kv)) return skipped;
-    const { prefix } = this;
     const entry = type === 'put' ? tryDecode(this.entry(kv), onDecodeError) : undefined;
     if (type === 'put' && entry === undefined) return skipped;
-    return {
+    const event: SpaceEvent<Value> = {
       type,
-      // Decode on access: a key that is not valid UTF-8 must not fail the whole watch.
-      get key() {
-        return kv.key.slice(prefix.length);
-      },
+      key: typeof kv.wireKey === 'string' ? kv.wireKey.slice(this.prefix.length) : '',
       revision: kv.modRevision,
       entry,
       before:
@@ -151,6 +167,9 @@ export class SpaceKeys<Value> {
           : tryDecode(this.entry(prevKv), onDecodeError && (() => {})),
       isInitial,
     };
+    // A key that is not valid UTF-8 throws on access, so that it cannot fail the whole watch.
+    if (typeof kv.wireKey !== 'string') Object.defineProperty(event, 'key', { get: () => kv.key });
+    return event;
   }
 }
 

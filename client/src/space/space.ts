@@ -1,6 +1,7 @@
+import { isObject } from '../base/is-object.ts';
 import type { CallOptions } from '../calls/call.ts';
 import type { Client } from '../core/client.ts';
-import { invalid } from '../errors/errors.ts';
+import { invalid, misuse } from '../errors/errors.ts';
 import { deleteKey, type UpdateOptions, type WrittenReply } from '../kv/conditional-writes.ts';
 import type { Bytes, KeyValue, Selector } from '../kv/key-value.ts';
 import type {
@@ -14,6 +15,7 @@ import { type Compare, compare, type Operation, op, type PutOutcome } from '../k
 import { warnOnce } from '../options/option-warnings.ts';
 import { type LockFilterOption, lockFilter } from '../watch/lock-filter.ts';
 import { skipped, type Watch, type WatchOptions } from '../watch/watch.ts';
+import { watchRequest } from '../watch/watch-request.ts';
 import type { Codec } from './codec.ts';
 import { withHiddenFields } from './hidden-fields.ts';
 import {
@@ -26,6 +28,14 @@ import {
 } from './space-keys.ts';
 
 const namedFieldsMax = 10;
+
+export interface SpaceWatchOptions extends WatchOptions, DecodeOptions, LockFilterOption {}
+
+export interface SpaceWatchRequest extends SpaceWatchOptions {
+  readonly prefix?: string | undefined;
+  readonly from?: string | undefined;
+  readonly to?: string | undefined;
+}
 
 /** The part of a {@link Space} that {@link LiveCache.open} uses. */
 export interface CacheOrigin<Entry> {
@@ -44,6 +54,8 @@ export class Space<Value> implements CacheOrigin<Entry<Value>> {
   readonly #keys: SpaceKeys<Value>;
 
   constructor(client: Client, prefix: string, codec: Codec<Value>) {
+    if (!isObject(client) || prefix === undefined || 'decode' in Object(prefix))
+      throw misuse("new Space(client, 'prefix/', codecs.json())");
     this.client = client;
     this.#keys = new SpaceKeys(prefix, codec);
   }
@@ -57,6 +69,7 @@ export class Space<Value> implements CacheOrigin<Entry<Value>> {
     return new Space(this.client, this.key(prefix), codec);
   }
 
+  /** Returns an entry, or undefined if the key does not exist. */
   async get(key: string, options?: ReadOptions): Promise<Entry<Value> | undefined> {
     const kv = await this.client.get(this.#keys.key(key), options);
     return kv === undefined || isShapeKey(kv) ? undefined : this.#keys.entry(kv);
@@ -68,7 +81,7 @@ export class Space<Value> implements CacheOrigin<Entry<Value>> {
     options: ScanOptions = {},
   ): AsyncGenerator<Entry<Value>, void, undefined> {
     const selector = this.#keys.selector(range);
-    let { limit, revision } = options;
+    let { limit, revision } = options ?? {};
     let left = limit || Number.POSITIVE_INFINITY;
     // The member counts shape keys toward the limit, so a scan that hits one is repeated with a
     // higher limit.
@@ -102,10 +115,12 @@ export class Space<Value> implements CacheOrigin<Entry<Value>> {
     return { revision: header.revision };
   }
 
+  /** Creates a key. @throws KeyExistsError if it already exists. */
   async create(key: string, value: Value, options?: PutOptions): Promise<WrittenReply> {
     return this.client.create(this.#keys.key(key), this.#keys.encode(key, value), options);
   }
 
+  /** Writes a key if its modRevision still equals `ifRevision`. @throws ConflictError otherwise. */
   async update(key: string, value: Value, options: UpdateOptions): Promise<WrittenReply> {
     return this.client.update(this.#keys.key(key), this.#keys.encode(key, value), options);
   }
@@ -122,6 +137,7 @@ export class Space<Value> implements CacheOrigin<Entry<Value>> {
     ) => Promise<Value | typeof deleteKey | undefined> | Value | typeof deleteKey | undefined,
     options?: CallOptions & { readonly lease?: string | undefined },
   ): Promise<Entry<Value> | undefined> {
+    if (typeof change !== 'function') throw misuse('modify(key, (current) => newValue)');
     const { kv } = await this.client.modify(
       this.#keys.key(key),
       async (current) => {
@@ -152,25 +168,29 @@ export class Space<Value> implements CacheOrigin<Entry<Value>> {
     return encoded;
   }
 
+  /** Deletes one key or a range. */
   async delete(key: string | SpaceRange, options?: DeleteOptions): Promise<DeleteReply> {
     const selector = typeof key === 'string' ? this.#keys.key(key) : this.#keys.selector(key);
     return this.client.delete(selector, options);
   }
 
+  /** Watches one key or a range, and by default the whole space. */
+  watch(keys: string | SpaceRange, options?: SpaceWatchOptions): Watch<SpaceEvent<Value>>;
+  watch(request?: SpaceWatchRequest): Watch<SpaceEvent<Value>>;
   watch(
-    request: WatchOptions &
-      DecodeOptions &
-      LockFilterOption & {
-        readonly prefix?: string | undefined;
-        readonly from?: string | undefined;
-        readonly to?: string | undefined;
-      } = {},
+    keys: string | SpaceWatchRequest = {},
+    given?: SpaceWatchOptions,
   ): Watch<SpaceEvent<Value>> {
-    const { prefix, from, to, onDecodeError, withoutLocks, ...options } = request;
+    // An empty string has always selected the whole space.
+    const request: SpaceWatchRequest & { readonly key?: string | undefined } = watchRequest(
+      keys || {},
+      given,
+    );
+    const { key, prefix, from, to, onDecodeError, withoutLocks, ...options } = request;
     const bounded = from !== undefined || to !== undefined;
     if (prefix !== undefined && bounded) throw invalid('use either prefix, or from and to');
     const range = bounded ? { from: from ?? '', to } : { prefix: prefix ?? '' };
-    const selector = this.#keys.selector(range);
+    const selector = key === undefined ? this.#keys.selector(range) : this.key(key);
     const decode = options.keysOnly === true ? undefined : onDecodeError;
     const isLockKey = lockFilter({ withoutLocks });
     return this.client.watchAs({ ranges: [selector], ...options }, (event) =>
@@ -183,6 +203,7 @@ export class Space<Value> implements CacheOrigin<Entry<Value>> {
     return this.#keys.selector(range);
   }
 
+  /** @internal */
   readonly shape = (kv: KeyValue): Entry<Value> => this.#keys.entry(kv);
 
   /** Returns the full key, including the prefix. */
@@ -209,8 +230,11 @@ export class Space<Value> implements CacheOrigin<Entry<Value>> {
   readonly compare = {
     exists: (key: string): Compare => compare.exists(this.key(key)),
     missing: (key: string): Compare => compare.missing(this.key(key)),
-    unchanged: (entry: Entry<Value>): Compare =>
-      compare.modRevision(entry.kv.keyBytes, '=', entry.modRevision),
+    unchanged: (entry: Entry<Value>): Compare => {
+      if (entry?.kv === undefined)
+        throw misuse('compare.unchanged(entry), or compare.missing(key) if there is no entry');
+      return compare.modRevision(entry.kv.keyBytes, '=', entry.modRevision);
+    },
     value: (key: string, value: Value): Compare =>
       compare.value(this.key(key), '=', this.#keys.encode(key, value)),
   };

@@ -69,7 +69,7 @@ export class Counter {
       );
     }
     const { clock, callTimeoutMs } = wireOf(this.#space.client);
-    const { timeoutMs = callTimeoutMs } = options;
+    const { timeoutMs = callTimeoutMs } = options ?? {};
     const timeout = startTimeout(clock, timeoutMs);
     try {
       let call: CallOptions = { ...options, timeoutMs };

@@ -10,6 +10,7 @@ import {
   ConflictError,
   DeadlineError,
   invalid,
+  misuse,
   quoteKey,
 } from '../errors/errors.ts';
 import { type KeyValue, wireSelector } from '../kv/key-value.ts';
@@ -77,8 +78,11 @@ export async function stm<Result>(
       'transactions cannot be nested: pass the outer transaction to the inner function',
     );
   }
+  const space = 'client' in Object(of) ? (of as Space<string>) : undefined;
+  if (typeof (space?.client ?? (of as Client))?.txn !== 'function' || typeof change !== 'function')
+    throw misuse('stm(client, async (t) => { ... })');
   return new StmRunner(
-    'client' in of ? of : new Space(of, '', text),
+    space ?? new Space(of as Client, '', text),
     checkedOptions('stm()', options, optionRules),
   ).run(change);
 }

@@ -67,6 +67,7 @@ export class WatchEvent {
   /** True for keys that existed when the watch started; see {@link WatchOptions.initial}. */
   readonly isInitial: boolean;
 
+  /** @internal */
   constructor(wire: WireEvent, isInitial = false) {
     this.type = wire.type;
     this.kv = new KeyValue(wire.kv);

@@ -342,9 +342,9 @@ export class Election<Value = string> {
     checkedValues('election.observe()', options, campaignRules);
     const latest = new LatestValue<Leader<Value> | undefined>(Leader.isSame);
     const over = new AbortController();
-    const end = (): void => over.abort(options.signal?.reason);
-    if (options.signal?.aborted === true) end();
-    options.signal?.addEventListener('abort', end, { once: true });
+    const end = (): void => over.abort(options?.signal?.reason);
+    if (options?.signal?.aborted === true) end();
+    options?.signal?.addEventListener('abort', end, { once: true });
     const following = followLeader(
       this.#client,
       this.#keys,
@@ -359,7 +359,7 @@ export class Election<Value = string> {
     } catch (error) {
       if (!(error instanceof ClosedError)) throw error;
     } finally {
-      options.signal?.removeEventListener('abort', end);
+      options?.signal?.removeEventListener('abort', end);
       over.abort();
       await following;
     }
@@ -407,6 +407,7 @@ export class Election<Value = string> {
  * @throws InvalidError, or any read error.
  */
 export async function inspectElection(client: Client, name: string): Promise<ElectionState> {
+  checkedClient('inspectElection()', client);
   const election = await readCandidates(client, new ElectionKeys(name));
   return electionStateOf(
     election.candidates.length > 0

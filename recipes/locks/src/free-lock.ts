@@ -1,5 +1,6 @@
 import { type Client, compare, type KeyValue, op, pause } from '@lockstep/client';
 import {
+  checkedClient,
   checkedOptions,
   LinkedController,
   type OptionRules,
@@ -57,6 +58,7 @@ export async function freeLock(
   holder: LockHolder,
   options: FreeOptions = {},
 ): Promise<FreeOutcome> {
+  checkedClient('freeLock()', client);
   const { by = processName(), signal, onTold } = checkedOptions('freeLock()', options, optionRules);
   const { key, token, lease } = holder;
   let outcome: FreeOutcome = 'gone';

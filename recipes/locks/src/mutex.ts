@@ -1,5 +1,5 @@
 import type { Client, KeyValue, Session } from '@lockstep/client';
-import { checkedOptions } from '@lockstep/client/internal';
+import { checkedClient, checkedOptions } from '@lockstep/client/internal';
 import {
   holderOf,
   holderRecord,
@@ -72,6 +72,7 @@ export class Mutex extends Lockable {
  * @throws InvalidError, or any read error.
  */
 export async function inspectMutex(client: Client, name: string): Promise<LockQueue> {
+  checkedClient('inspectMutex()', client);
   const prefix = `${checkedName(name)}/`;
   const { kvs } = await readQueues(client, [prefix]);
   const [holder, ...waiting] = kvs.filter((kv) => isQueueEntry(kv, prefix, kind)).map(holderOf);

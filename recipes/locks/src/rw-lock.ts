@@ -1,5 +1,5 @@
 import { type Client, compare, type KeyValue, op, type Session } from '@lockstep/client';
-import { checkedOptions } from '@lockstep/client/internal';
+import { checkedClient, checkedOptions } from '@lockstep/client/internal';
 import { LockLostError } from './errors.ts';
 import {
   holderOf,
@@ -65,6 +65,7 @@ export class RwLock {
  * @throws InvalidError, or any read error.
  */
 export async function inspectRwLock(client: Client, name: string): Promise<RwLockQueue> {
+  checkedClient('inspectRwLock()', client);
   const { reads, writes } = prefixesOf(checkedName(name));
   const { kvs } = await readQueues(client, [reads, writes]);
   const all = kvs.flatMap((kv): readonly RwLockHolder[] => {

@@ -7,6 +7,7 @@ import {
   type Session,
 } from '@lockstep/client';
 import {
+  checkedClient,
   checkedOptions,
   type OptionRules,
   optionRule as rule,
@@ -278,6 +279,7 @@ export class Semaphore extends Lockable<Lock, WeightOption> {
  * @throws NoLimitError if the semaphore does not exist.
  */
 export async function inspectSemaphore(client: Client, name: string): Promise<SemaphoreState> {
+  checkedClient('inspectSemaphore()', client);
   const permits = `${checkedName(name)}/permits/`;
   const { kvs, also } = await readQueues(client, [permits], { also: [limitKey(name)] });
   if (also[0] === undefined) throw new NoLimitError(name);
@@ -300,6 +302,7 @@ export async function inspectSemaphore(client: Client, name: string): Promise<Se
  * @throws InvalidError, or any write error.
  */
 export function resizeSemaphore(client: Client, name: string, limit: number): Promise<void> {
+  checkedClient('resizeSemaphore()', client);
   return resize(client, checkedName(name), limit);
 }
 

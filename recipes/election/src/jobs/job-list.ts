@@ -1,5 +1,5 @@
 import { type CallOptions, type Client, InvalidError } from '@lockstep/client';
-import { jobOfKey } from '@lockstep/client/internal';
+import { checkedClient, jobOfKey } from '@lockstep/client/internal';
 import { queueOfEntry } from '@lockstep/locks/internal';
 import { ElectionKeys } from '../keys.ts';
 import { type JobStatus, jobExists, jobsNamed } from './job-status.ts';
@@ -15,8 +15,10 @@ const concurrency = 50;
  */
 export async function listJobs(
   client: Client,
-  { prefix = '', ...call }: CallOptions & { readonly prefix?: string | undefined } = {},
+  options: CallOptions & { readonly prefix?: string | undefined } = {},
 ): Promise<readonly JobStatus[]> {
+  checkedClient('listJobs()', client);
+  const { prefix = '', ...call } = options ?? {};
   const names = new Set<string>();
   for await (const kv of client.scan({ prefix }, { keysOnly: true, ...call })) {
     const queue = queueOfEntry(kv);

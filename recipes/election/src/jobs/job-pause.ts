@@ -1,5 +1,5 @@
 import { type CallOptions, type Client, compare, type KeyValue, op } from '@lockstep/client';
-import { invalid, processName } from '@lockstep/client/internal';
+import { checkedClient, invalid, processName } from '@lockstep/client/internal';
 import { objectIn } from '@lockstep/locks/internal';
 import type { ElectionCandidate } from '../candidate.ts';
 import { type CandidateQueue, electionStateOf, readCandidates } from '../candidate-queue.ts';
@@ -35,7 +35,8 @@ export async function pauseJob(
   name: string,
   options: CallOptions & { readonly by?: string | undefined } = {},
 ): Promise<JobPause> {
-  const { by = processName(), ...call } = options;
+  checkedClient('pauseJob()', client);
+  const { by = processName(), ...call } = options ?? {};
   const queue = await readExistingJob(client, name, call);
   const key = name + pauseSuffix;
   const value = JSON.stringify({ pausedBy: by, pausedAt: client.clock.wall() });
@@ -61,6 +62,7 @@ export async function resumeJob(
   name: string,
   call: CallOptions = {},
 ): Promise<boolean> {
+  checkedClient('resumeJob()', client);
   await readExistingJob(client, name, call);
   const [pauseKey, recordKey] = [name + pauseSuffix, name + recordSuffix];
   for (;;) {

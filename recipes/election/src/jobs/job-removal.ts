@@ -1,5 +1,5 @@
 import { type CallOptions, type Client, op } from '@lockstep/client';
-import { invalid } from '@lockstep/client/internal';
+import { checkedClient, invalid } from '@lockstep/client/internal';
 import { noNewKeys } from '@lockstep/locks/internal';
 import { readCandidates } from '../candidate-queue.ts';
 import { ElectionKeys } from '../keys.ts';
@@ -20,6 +20,7 @@ export async function removeJob(
   name: string,
   call: CallOptions = {},
 ): Promise<void> {
+  checkedClient('removeJob()', client);
   const keys = new ElectionKeys(name, 'job');
   const shown = JSON.stringify(name);
   for (;;) {

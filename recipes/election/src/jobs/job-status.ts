@@ -1,4 +1,5 @@
 import { type CallOptions, type Client, DeniedError } from '@lockstep/client';
+import { checkedClient } from '@lockstep/client/internal';
 import type { ElectionCandidate } from '../candidate.ts';
 import { electionStateOf, readCandidates } from '../candidate-queue.ts';
 import { ElectionKeys } from '../keys.ts';
@@ -98,6 +99,7 @@ export async function inspectJob(
   name: string,
   call: CallOptions = {},
 ): Promise<JobStatus> {
+  checkedClient('inspectJob()', client);
   const [job, command] = await jobsNamed(client, name, call);
   if (command === undefined || job.leader !== undefined) return job;
   return lastStartOf(command) >= lastStartOf(job) ? command : job;

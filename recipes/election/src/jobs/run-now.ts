@@ -1,5 +1,6 @@
 import { AmbiguousError, type Client, compare, DeadlineError, op, Session } from '@lockstep/client';
 import {
+  checkedClient,
   checkedOptions,
   messageOf,
   type OptionRules,
@@ -41,6 +42,7 @@ export async function runJobNow(
   name: string,
   options: RunNowOptions = {},
 ): Promise<StartedRun> {
+  checkedClient('runJobNow()', client);
   const { timeoutMs = timeoutMsDefault, signal } = checkedOptions('runNow()', options, optionRules);
   const { name: checked } = new ElectionKeys(name, 'job');
   signal?.throwIfAborted();
