@@ -39,6 +39,12 @@ const untilMsMax = 60_000;
  *
  * Time passes only during {@link TestCluster.advance}. Work that takes no virtual time runs automatically.
  * @throws ConfigError if an option is invalid.
+ * @example
+ * import { createTestCluster } from 'lockstep/server/testing';
+ *
+ * await using cluster = await createTestCluster({ members: 3 });
+ * cluster.leader?.kill();
+ * await cluster.advanceUntil(cluster.client().put('color', 'blue'));
  */
 export async function createTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
   const cluster = new TestCluster(checkOptions(options));

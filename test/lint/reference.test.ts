@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { mainNames } from '../reference/libraries.ts';
+import { anchorOf } from '../reference/library-links.ts';
 import { folder, referencePages } from '../reference/pages.ts';
 // The libraries are read from the build.
 import '../support/built-command.ts';
@@ -25,9 +27,12 @@ test('the reference pages are complete', () => {
 
 test('the library reference has comments and members, but no legacy aliases or deprecated exports', () => {
   const text = `${pages.get('libraries/client.md')}${pages.get('libraries/locks.md')}`;
-  assert.match(text, /\*\/\nclass Mutex extends Lockable \{\n {2}readonly name: string;/);
+  assert.match(text, /^#### Mutex\.run\(\)$/m, 'an inherited method');
+  assert.match(text, /^delete\(selector: .*Operation<.*\n```\n\nTypes: \[Selector\]\(#selector\)/m);
+  assert.match(text, /^\| `ConflictError` \|.*modRevision/m);
+  assert.match(text, /^acquire\(options\?: AcquireOptions & WeightOption\): Promise<Lock>;$/m);
   assert.match(text, /assertHeld/);
-  assert.match(text, /readonly maxMs\?/, 'an option of a type that is not exported');
+  assert.match(text, /^- `maxMs\?`: number/m, 'an option of a type that is not exported');
   assert.doesNotMatch(text, /isHeld\(|checkedClient|checkedName|lockSpecsOf|#private|@deprecated/);
 });
 
@@ -43,5 +48,29 @@ test('the reference lists deprecated exports separately, by name only', () => {
 
 test('the reference has the declaration of Redlock, marked as deprecated', () => {
   const text = pages.get('libraries/redis.md') ?? '';
-  assert.match(text, /@deprecated Use `Mutex`[^/]*\/locks[^/]*\/\nclass Redlock \{/);
+  assert.match(text, /### Redlock\n[^#]*\*\*Deprecated:\*\* Use `Mutex`.*\/locks/);
+});
+
+test('library pages have unique anchors and no unresolved typeof', () => {
+  for (const [name, text] of pages) {
+    if (!name.startsWith('libraries/')) continue;
+    assert.deepEqual(text.match(/.*(\btypeof |\{@link).*/g), null, name);
+    const anchors = [...text.matchAll(/^#+ (.*)/gm)].map(([, heading]) => anchorOf(heading));
+    assert.deepEqual(
+      anchors.filter((one, at) => anchors.indexOf(one) < at),
+      [],
+      name,
+    );
+  }
+});
+
+test('main classes come first, each with an example', () => {
+  for (const [library, names] of Object.entries(mainNames)) {
+    const sections = pages.get(`libraries/${library.replace('/', '-')}.md`).split('\n### ');
+    for (const [at, name] of names.entries())
+      assert.ok(
+        sections[at + 1].startsWith(`${name}\n`) && sections[at + 1].includes('```ts\n'),
+        name,
+      );
+  }
 });

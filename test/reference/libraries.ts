@@ -1,16 +1,14 @@
 /** The reference of the libraries, from the declarations of the build. */
-import { type Node, SyntaxKind } from 'typescript/unstable/ast';
-import { type Checker, SymbolFlags } from 'typescript/unstable/sync';
+import { basename } from 'node:path';
 import {
-  commentOf,
   type DeclaredExport,
   type EntryPoints,
   isInnerName,
-  nodesOf,
-  originalOf,
   readDeclarations,
 } from '../released/surface/declarations.ts';
 import { publicEntries } from '../released/surface/packages.ts';
+import { LibraryLinks } from './library-links.ts';
+import { LibraryPage } from './library-page.ts';
 import { code, page, table } from './markdown.ts';
 
 /** The entry points for applications, and what they are for. */
@@ -27,7 +25,14 @@ const libraries = {
   rendezvous: 'extras: groups, barriers and countdowns',
 };
 
-const hiddenTag = /@(deprecated|internal)\b/;
+/** These come first on their pages, and each has an example. */
+export const mainNames: Readonly<Record<string, readonly string[]>> = {
+  client: ['Client', 'LiveDocument', 'Watch', 'TxnBuilder', 'LiveCache', 'Space', 'Session'],
+  locks: ['Mutex', 'RwLock', 'Semaphore'],
+  election: ['Election', 'PeriodicJob'],
+  'server/testing': ['createTestCluster'],
+};
+
 const deprecatedExportsFile = 'libraries/deprecated-exports.md';
 
 /** Returns an index, a page for each library, and a page of deprecated exports, by file name. */
@@ -52,12 +57,21 @@ export function libraryPages(): [string, string][] {
       if (exports === undefined) throw new Error(`${name} is not built: run "npm run build"`);
       return exports;
     };
-    const all = names.flatMap(exportsOf);
+    const pages = new Map(
+      names.map((name) => [
+        basename(fileOf(name)),
+        exportsOf(name).filter((one) => !isInnerName(one)),
+      ]),
+    );
     return [
       ['libraries.md', index],
       ...names.map((name): [string, string] => {
-        const own = exportsOf(name).filter((one) => !isInnerName(one));
-        return [fileOf(name), libraryPage(name, withUsedTypes(own, all, checker))];
+        const links = new LibraryLinks(basename(fileOf(name)), pages, checker);
+        const text = new LibraryPage(links, checker).render(
+          `lockstep/${name}`,
+          mainNames[name] ?? [],
+        );
+        return [fileOf(name), text];
       }),
       [deprecatedExportsFile, innerNamesPage(found)],
     ];
@@ -77,72 +91,4 @@ function innerNamesPage(entries: EntryPoints): string {
     `Entry points with ${code('internal')} in their path have no compatibility guarantee and may change in any release.`,
     ...sections,
   );
-}
-
-function libraryPage(library: string, exports: readonly DeclaredExport[]): string {
-  const shown = exports.toSorted((a, b) => (a.name < b.name ? -1 : 1));
-  const values = shown.filter(({ isValue }) => isValue);
-  return page(
-    `# ${code(`lockstep/${library}`)}`,
-    values.map(({ name }) => `[${name}](#${name.toLowerCase()})`).join(', '),
-    '## Classes, functions and constants',
-    ...values.map(sectionOf),
-    '## Types',
-    ...shown.filter(({ isValue }) => !isValue).map(sectionOf),
-  );
-}
-
-/** Adds the types that these exports use, but that no library exports by name. */
-function withUsedTypes(
-  own: readonly DeclaredExport[],
-  all: readonly DeclaredExport[],
-  checker: Checker,
-): DeclaredExport[] {
-  const shown = [...own];
-  const known = new Set(all.map(({ symbol }) => symbol.id));
-  const visit = (node: Node): undefined => {
-    if (node.kind !== SyntaxKind.Identifier)
-      return isInner(node) ? undefined : node.forEachChild(visit);
-    const used = /^[A-Z]/.test(node.getText()) && checker.getSymbolAtLocation(node);
-    const symbol = used && originalOf(checker, used);
-    if (!symbol || known.has(symbol.id)) return;
-    known.add(symbol.id);
-    const isType = symbol.flags & (SymbolFlags.Interface | SymbolFlags.TypeAlias);
-    const isOwn = symbol.declarations.every(
-      ({ path }) =>
-        /\/dist\/(?!protocol\/|src\/core\/)/.test(path) && !path.includes('/node_modules/'),
-    );
-    if (isType && isOwn)
-      shown.push({ name: symbol.name, symbol, exported: symbol, isValue: false });
-  };
-  for (const { symbol } of shown) nodesOf(symbol).forEach(visit);
-  return shown;
-}
-
-function sectionOf({ name, symbol }: DeclaredExport): string {
-  const text = nodesOf(symbol)
-    .map(publicText)
-    .join('\n')
-    .replace(/^(export )?(declare )?/gm, '')
-    .replace(/\{@link ([^}]+)\}/g, '`$1`')
-    .replace(/\bimport\(["'][^)]+\)\./g, '')
-    .replace(/^( {4})+/gm, (indent) => indent.slice(indent.length / 2));
-  return `### ${name}\n\n\`\`\`typescript\n${text}\n\`\`\``;
-}
-
-/** Returns a declaration with its own comment, and without the members that applications do not use. */
-function publicText(node: Node): string {
-  const { members = [] } = node as { members?: readonly Node[] };
-  let text = node.getText();
-  for (const member of members.filter(isInner)) text = text.replace(member.getFullText(), '');
-  return `${commentOf(node)}\n${text}`.trim();
-}
-
-function isInner(member: Node): boolean {
-  const inner = /^(#|private |protected |(\w+ )?\[(?!Symbol\.)\w+\])/;
-  return inner.test(member.getText()) || hasHiddenTag(member);
-}
-
-function hasHiddenTag(node: Node): boolean {
-  return hiddenTag.test(commentOf(node));
 }

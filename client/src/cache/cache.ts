@@ -94,6 +94,12 @@ type State =
  * A cache runs until your code stops it by calling `close`, closing the client, aborting the
  * `signal` passed to `open`, or throwing from `onDecodeError`. In the last two cases, later reads
  * throw the abort reason or the error.
+ * @example
+ * import { Client, LiveCache } from 'lockstep';
+ *
+ * const client = Client.fromEnv();
+ * const cache = await LiveCache.open(client, { prefix: 'config/' });
+ * console.log(cache.get('config/color')?.value);
  */
 export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
   readonly #source: CacheSource<Entry>;

@@ -69,6 +69,13 @@ import { bindWire, Wire } from './wire.ts';
  *
  * {@link Session}, {@link LiveCache}, {@link Space}, {@link Members}, {@link Maintenance} and
  * {@link Auth} are separate classes so that browser bundles include only what they use.
+ * @example
+ * import { Client } from 'lockstep';
+ *
+ * const client = Client.fromEnv();
+ * await client.put('config/color', 'blue');
+ * console.log((await client.get('config/color'))?.value);
+ * await client.close();
  */
 export class Client implements AsyncDisposable {
   readonly leases: Leases;
@@ -322,7 +329,7 @@ export class Client implements AsyncDisposable {
     return this.watchAs(watchRequest(keys, options) as WatchRequest, (event) => event);
   }
 
-  /** Like {@link watch}, but converts each event with `shape`. */
+  /** @internal Like {@link watch}, but converts each event with `shape`. */
   watchAs<Event>(
     request: WatchRequest,
     shape: (event: WatchEvent) => Event | typeof skipped,

@@ -11,6 +11,12 @@ export type RunTxn = <const Success extends Operations, const Failure extends Op
  * Builds a transaction. Builders are immutable, so partial transactions can be reused. {@link commit} sends the
  * request. Awaiting a builder does not run it. In Node, that mistake causes one warning, when the
  * builder is garbage collected or the client is closed.
+ * @example
+ * import { Client, compare, op } from 'lockstep';
+ *
+ * const client = Client.fromEnv();
+ * const txn = client.txn().if(compare.missing('owner')).do(op.put('owner', 'web-1'));
+ * const { succeeded } = await txn.commit();
  */
 export class TxnBuilder<Success extends Operations, Failure extends Operations> {
   readonly #run: RunTxn;

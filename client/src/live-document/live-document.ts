@@ -65,6 +65,14 @@ interface Content<Value> {
  * prints as JSON. Pass `schema` to validate it, and `fallback` to start during an outage.
  *
  * Like a {@link LiveCache}, a document may go stale but keeps running until your code stops it.
+ * @example
+ * import { Client, LiveDocument } from 'lockstep';
+ * import { z } from 'zod';
+ *
+ * const client = Client.fromEnv();
+ * const schema = z.object({ port: z.number().default(8080) });
+ * const config = await LiveDocument.open(client, 'config/', { schema, fallback: {} });
+ * config.subscribe(() => console.log(config.value.port));
  */
 export class LiveDocument<Value = Record<string, unknown>> implements AsyncDisposable {
   readonly #followed: FollowedFolders;

@@ -107,6 +107,13 @@ const checkMsMax = 1_000;
  *
  * A session cannot stop code that ignores `lost`. If a write must not happen without the lease,
  * make it conditional on a key attached to the lease.
+ * @example
+ * import { Client, Session } from 'lockstep';
+ *
+ * const client = Client.fromEnv();
+ * const session = await Session.open(client, { ttl: 10 });
+ * await client.put('services/web-1', 'up', { lease: session.leaseId });
+ * await session.close(); // deletes the key
  */
 export class Session implements AsyncDisposable {
   readonly client: Client;

@@ -48,6 +48,13 @@ export interface CacheOrigin<Entry> {
  * Typed access to the keys under one prefix. A codec converts the values, and keys are relative to
  * the prefix. Methods behave like their {@link Client} counterparts, except that reads skip the
  * metadata key where imports record value types.
+ * @example
+ * import { Client, codecs, Space } from 'lockstep';
+ *
+ * const client = Client.fromEnv();
+ * const services = new Space(client, 'services/', codecs.json<{ port: number }>());
+ * await services.put('web', { port: 80 });
+ * console.log((await services.get('web'))?.value.port);
  */
 export class Space<Value> implements CacheOrigin<Entry<Value>> {
   readonly client: Client;

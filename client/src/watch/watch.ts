@@ -149,6 +149,13 @@ export const skipped: unique symbol = Symbol('skipped');
  * reconnects. A loop over a watch exits when the watch or its client is closed, and throws if the
  * signal aborts or the watch fails. Multiple loops over the same watch split its events between
  * them.
+ * @example
+ * import { Client } from 'lockstep';
+ *
+ * const client = Client.fromEnv();
+ * for await (const event of client.watch({ prefix: 'config/' }, { initial: true })) {
+ *   console.log(event.type, event.key, event.value);
+ * }
  */
 export class Watch<Event = WatchEvent> implements AsyncIterable<Event>, AsyncDisposable {
   readonly #source: WatchSource;

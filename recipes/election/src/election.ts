@@ -135,6 +135,13 @@ const runRules: OptionRules<RunOptions> = { ...jobRunRules, restartOnError: rule
  * An election cannot stop a leader that ignores `lost` or was paused for longer than its lease. To
  * protect a resource from such a leader, write with `term.txn()` or send `term.token` as a fencing
  * token.
+ * @example
+ * import { Client, Election } from 'lockstep';
+ *
+ * const client = Client.fromEnv();
+ * const term = await new Election(client, 'scheduler').campaign();
+ * console.log(`leading with fencing token ${term.token}`);
+ * await term.resign();
  */
 export class Election<Value = string> {
   readonly name: string;

@@ -74,6 +74,7 @@ export abstract class Lockable<
     this.session = sessionSource(session, options);
   }
 
+  /** @internal */
   static sessionOf(lock: Lockable): SessionSource {
     return lock.session;
   }

@@ -28,6 +28,13 @@ const kind = 'mutex';
  *
  * The name can be any string, so `jobs` and `jobs/` are different locks. A mutex can share its name
  * with another kind of lock, an election or a group. `etcdctl lock` waits in the same queue.
+ * @example
+ * import { Client, Mutex, op } from 'lockstep';
+ *
+ * const client = Client.fromEnv();
+ * await new Mutex(client, 'nightly').run(async (lock) => {
+ *   await lock.txn().do(op.put('report', 'done')).commit();
+ * });
  */
 export class Mutex extends Lockable {
   readonly name: string;
@@ -62,6 +69,7 @@ export class Mutex extends Lockable {
     return new Lock(ownership);
   }
 
+  /** Returns the holder and the waiters. */
   inspect(): Promise<LockQueue> {
     return inspectMutex(this.session.client, this.name);
   }

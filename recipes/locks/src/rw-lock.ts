@@ -39,6 +39,13 @@ const kind = 'rwlock';
  *
  * Readers' tokens cannot be used for fencing, because several are valid at the same time, but their
  * `txn()` still works.
+ * @example
+ * import { Client, RwLock } from 'lockstep';
+ *
+ * const client = Client.fromEnv();
+ * const catalog = new RwLock(client, 'catalog');
+ * await catalog.read.run(() => console.log('shared with other readers'));
+ * await catalog.write.run(() => console.log('exclusive'));
  */
 export class RwLock {
   readonly name: string;

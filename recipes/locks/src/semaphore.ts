@@ -97,6 +97,12 @@ const optionRules: OptionRules<SemaphoreOptions> = {
  *
  * Tokens cannot be used for fencing, because several are valid at the same time, but `txn()` still
  * works.
+ * @example
+ * import { Client, Semaphore } from 'lockstep';
+ *
+ * const client = Client.fromEnv();
+ * const uploads = new Semaphore(client, 'uploads', { limit: 3 });
+ * await uploads.run(() => console.log('one of at most three'));
  */
 export class Semaphore extends Lockable<Lock, WeightOption> {
   readonly name: string;

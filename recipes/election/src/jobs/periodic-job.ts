@@ -176,6 +176,12 @@ const activeJobs = new WeakMap<Client, Set<PeriodicJob>>();
  * Within a term, timing uses the monotonic clock. If two leaders' wall clocks differ, the new
  * leader's first run is early or late by that difference, but it starts no later than one interval
  * into the term.
+ * @example
+ * import { Client, PeriodicJob } from 'lockstep';
+ *
+ * const client = Client.fromEnv();
+ * const task = () => console.log('runs on one replica');
+ * await new PeriodicJob(client, 'report', { cron: '0 3 * * *', timeZone: 'UTC', task }).run();
  */
 export class PeriodicJob {
   readonly name: string;
