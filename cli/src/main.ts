@@ -80,10 +80,22 @@ export async function runProcess(): Promise<void> {
   });
   // A write error on stderr must not crash the process: a member still has to shut down cleanly.
   process.stderr.on('error', () => {});
+  formatWarnings();
   const [, command = '', ...args] = process.argv;
   if (args[0] === guardianArgument)
     return (await import('@lockstep/client/internal/node')).actAfterDeath();
   process.exitCode = await run(isEtcd(command, args) ? ['serve', ...args] : args, processIo);
+}
+
+/** Node's own format recommends `lockstep --trace-warnings`, which is not a valid command. */
+function formatWarnings(): void {
+  const printer = process.listeners('warning').find(({ name }) => name === 'onWarning');
+  const isConfigured = /warning|deprecation/.test(
+    `${process.env.NODE_OPTIONS} ${process.execArgv}`,
+  );
+  if (printer === undefined || isConfigured) return;
+  process.off('warning', printer);
+  process.on('warning', ({ name, message }) => warn(processIo, `${name}: ${message}`));
 }
 
 /**
@@ -133,6 +145,8 @@ function reword(text: string): string {
 
 /** Returns the next step for an error message of commander. */
 function hintFor(text: string, command: Command): string | undefined {
+  if (/unknown option '-o(json|table)?'/.test(text) && !command.usage().includes('command'))
+    return 'To choose the output format, use --output json or -w json.';
   if (/unknown option '-[^-]/.test(text)) {
     const what = command.usage().includes('command')
       ? 'the command to run'
@@ -176,5 +190,6 @@ const equivalents: Readonly<Record<string, string>> = {
   template: 'To write keys to files: lockstep files PREFIX DIRECTORY',
   version: 'To print the version: lockstep --version',
   members: 'To list the members: lockstep member list',
+  locks: 'To list the locks: lockstep inspect lock',
   leases: 'To list the leases: lockstep lease list',
 };

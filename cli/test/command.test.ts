@@ -272,6 +272,8 @@ test('lockstep exits with 1 and prints a next step for invalid arguments', async
       ['put', 'a', '-x'],
       /unknown option '-x'\n {2}Put "--" before a key or value that starts with "-"/,
     ],
+    [['status', '-o', 'json'], /use --output json/],
+    [['locks'], /lockstep inspect lock/],
     [['lock', 'nightly', 'ls', '-l'], /Put "--" before the command to run/],
     [['version'], /lockstep --version/],
     [['get', 'a', '--json'], /--output json/],

@@ -475,7 +475,7 @@ test('a text in a file becomes text also in a folder of plain keys', async (t) =
   assert.deepEqual(JSON.parse(`${(await run('export', 'a')).stdout}`), { V: '1.10' });
 });
 
-test('a change says if it gives the file of a folder another form', async (t) => {
+test('a copy says if it gives the file of a folder another form', async (t) => {
   const { run, pipe, folder } = await start(t);
   const written = async () => {
     await run('files', 'a', join(folder, 'a.json'), '--format', 'json', '--once');
@@ -493,7 +493,7 @@ test('a change says if it gives the file of a folder another form', async (t) =>
     pin: '12',
   });
   const nested = `${(await pipe('json', '{"db":{"port":1}}', 'a', '--yes')).stdout}`;
-  assert.match(nested, /^~ a\/: .*the "files" command will write objects and numbers/m);
+  assert.doesNotMatch(nested, /files/);
   assert.deepEqual(await written(), { N: '5', PORT: 80, pin: '12', db: { port: 1 } });
   await run('put', 'c/PORT', '80');
   const flat = `${(await run('copy', 'c', 'a', '--delete', '--yes')).stdout}`;

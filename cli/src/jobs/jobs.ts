@@ -129,7 +129,8 @@ async function list(context: Context, prefix: string, check: boolean): Promise<A
     : 'to list all jobs, run: lockstep jobs';
   return {
     ...listAnswer(found, prefix),
-    warnings: isUnmatched && context.io.stderr.isTTY === true ? [hint] : [],
+    warnings:
+      isUnmatched && (context.io.stderr.isTTY === true || /^(list|ls)$/.test(prefix)) ? [hint] : [],
   };
 }
 

@@ -83,6 +83,11 @@ lockstep lock nightly`,
         context.io,
         `holding a lock named "${name}"; if you meant to run it as a command, put a lock name before "--"`,
       );
+    else if (words.command === undefined && /^(list|ls)$/.test(name))
+      warn(
+        context.io,
+        `acquiring a lock named "${name}"; to list locks, press Ctrl-C and run: lockstep inspect lock`,
+      );
     return { options, words };
   },
   async run(context, { options, words }) {

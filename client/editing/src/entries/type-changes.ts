@@ -11,8 +11,11 @@ import { printableText } from '../printable.ts';
 import { type Content, type Entry, isSameKind, reorderedSections, typedValue } from './entries.ts';
 import type { Folder } from './read-entries.ts';
 
-/** Returns the changes other than value bytes: types, order and file style. */
-export function typeChangesOf(now: Folder, wanted: Content): TypeChange[] {
+/**
+ * Returns the changes other than value bytes: types, order and file style.
+ * @param withStyle false for an import, where the file itself shows the style.
+ */
+export function typeChangesOf(now: Folder, wanted: Content, withStyle: boolean): TypeChange[] {
   const row = (name: string, how: string, keepsText = false): TypeChange => ({
     key: printableText(now.prefix + name),
     how,
@@ -33,7 +36,7 @@ export function typeChangesOf(now: Folder, wanted: Content): TypeChange[] {
       name.startsWith(folder) &&
       wanted.entries.has(name) &&
       (name.includes('/', folder.length) || typeOf(valueIn(text)) !== 'text');
-    if (was === is || ![...now.entries.values()].some(differs)) return [];
+    if (!withStyle || was === is || ![...now.entries.values()].some(differs)) return [];
     const words = ['a flat list of strings', 'objects and numbers'];
     const [old, recent] = is ? words : words.reverse();
     return row(

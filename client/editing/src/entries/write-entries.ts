@@ -79,7 +79,7 @@ export async function writeEntries<Pair extends TargetPair>(
   if (shapes.has(now.prefix) && 'key' in now.range) await refuseUnwritable(client, now, now.prefix);
   const comparison: Comparison<Pair> = {
     ...ofValues,
-    retyped: typeChangesOf(now, wanted),
+    retyped: typeChangesOf(now, wanted, wanted.origin !== undefined),
     includes(difference) {
       const key = textOf(keyIn(difference)) ?? '';
       const isOwnShape = describedFolder(key) !== undefined && isIn(now.range, key);
