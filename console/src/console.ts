@@ -137,6 +137,10 @@ export class Console {
     return this.#fleet;
   }
 
+  get mayReadFleet(): boolean {
+    return this.currentUser.mayReadSome(fleetRoot);
+  }
+
   get fleetFault(): string | undefined {
     return this.#needsFleet ? fleetBoard.fault : undefined;
   }
@@ -350,6 +354,13 @@ export class Console {
     if (this.view === 'overview') this.actionLog.refresh(index.get(actionKey as ByteString)?.kv);
   }
 
+  /** The overview is for operators. A link to a specific page still opens that page. */
+  #openHomeFolder(): void {
+    const folder = this.currentUser.homeFolder;
+    if (location.hash !== '' || this.mayReadFleet || this.#closing.signal.aborted) return;
+    if (folder !== undefined) this.go(this.keys.folderAddress(folder), 'replace');
+  }
+
   #followFleet(): void {
     if (this.#needsFleet) return;
     this.#needsFleet = true;
@@ -387,6 +398,7 @@ export class Console {
       if (!document.hidden) {
         await Promise.all([this.currentUser.refresh(), this.cluster.refresh()]);
         if (this.cluster.status !== undefined) noteCluster(this.cluster.status.header.clusterId);
+        this.#openHomeFolder();
         this.keys.feed.checkRights();
         this.#followPrograms();
         this.changed();

@@ -31,13 +31,15 @@ export function draftForm(console: Console, open: OpenKey, draft: Draft): Templa
   };
   const { text, form } = draft;
   const validation = console.schemaCheck.validate({ key: open.key, text, form });
+  const type = open.kv && console.types.of(open.kv);
+  const isScalar = type === 'boolean' || type === 'number';
   const label = `New value, as ${formLabels[form]}`;
   return html`
-    <form class="value" @submit=${save} @keydown=${submitOnCtrlEnter}>
+    <form class="value ${isScalar && !text.includes('\n') ? 'scalar' : ''}" @submit=${save} @keydown=${submitOnCtrlEnter}>
       <div role="alert">${open.hasConflict ? conflict(console, open, draft) : nothing}</div>
       <div class="bar">
         <h3>New value</h3>
-        ${formChoice('draft-form', draft.form, (chosen) => open.chooseDraft(chosen))}
+        ${type === 'boolean' && form === 'text' ? nothing : formChoice('draft-form', draft.form, (chosen) => open.chooseDraft(chosen))}
       </div>
       ${valueField('draft', { text, isJson: form === 'json', label, edited: (typed) => open.type(typed) })}
       <div role="status">${typeChange(console, open, draft)}</div>

@@ -13,6 +13,8 @@ export interface LoggedEvent extends WriteInfo {
   readonly canUndo?: boolean;
 }
 
+export type Revision = readonly [LoggedEvent, ...LoggedEvent[]];
+
 /** The latest events, newest first. While the log is paused, new events are buffered and counted, but not shown. */
 export class EventLog {
   #max: number;
@@ -29,6 +31,22 @@ export class EventLog {
 
   get events(): readonly LoggedEvent[] {
     return this.#events;
+  }
+
+  /** The events of each revision, in key order. */
+  get revisions(): readonly Revision[] {
+    const groups: [LoggedEvent, ...LoggedEvent[]][] = [];
+    for (const event of this.#events) {
+      const last = groups.at(-1);
+      if (last?.[0].modRevision === event.modRevision) last.push(event);
+      else groups.push([event]);
+    }
+    return groups.map((group) => group.sort((a, b) => (a.key < b.key ? -1 : 1)));
+  }
+
+  /** True if the oldest revision may have lost some of its events. */
+  get isFull(): boolean {
+    return this.#events.length >= this.#max;
   }
 
   /** True if the button has paused the log. */
@@ -54,8 +72,8 @@ export class EventLog {
       this.#events.some((one) => idOf(one) === idOf(event))
     )
       return;
+    if (!isShown && list[0]?.modRevision !== event.modRevision) this.#missedCount++;
     if (list.unshift(event) > this.#max) list.pop();
-    if (!isShown) this.#missedCount++;
   }
 
   /** Adds events from the history, newest first, except those that the log has. */
@@ -80,6 +98,6 @@ export class EventLog {
   }
 }
 
-export function idOf({ modRevision, key }: LoggedEvent): string {
+function idOf({ modRevision, key }: LoggedEvent): string {
   return `${modRevision} ${key}`;
 }

@@ -7,7 +7,10 @@ import { countOf, keyText } from '../page/format.ts';
 import { icon } from '../page/icons.ts';
 import { checkbox, truncateStart, writeInfo } from '../page/widgets.ts';
 import { startUndo } from '../transfer/open-dialogs.ts';
-import { idOf, type LoggedEvent } from './event-log.ts';
+import type { LoggedEvent, Revision } from './event-log.ts';
+
+/** A revision's other keys are collapsed. */
+const keysShown = 3;
 
 /** Shows the last changes of the folder, or of all keys in a view of its own. */
 export function eventsPanel(console: Console): TemplateResult {
@@ -32,29 +35,66 @@ export function eventsPanel(console: Console): TemplateResult {
       ${log.events.length === 0 && recent.isRead ? html`<p class="empty">No changes yet. They will appear here as they happen.</p>` : nothing}
       <ol class="log" data-rows aria-label="Changes, newest first"
         @pointermove=${pause('pointer', true)} @pointerleave=${release} @click=${release}>
-        ${repeat(log.events, idOf, (event, at) => row(console, event, at))}
+        ${repeat(
+          log.revisions,
+          ([first]) => first.modRevision,
+          (events, at) => row(console, events, at),
+        )}
         ${recent.hasOlder ? html`<li class="older"><button @click=${() => recent.readOlder()}>Older changes</button></li>` : nothing}
       </ol>
     </section>`;
 }
 
-function row(console: Console, event: LoggedEvent, at: number): TemplateResult {
-  const { address, now, keys, currentUser } = console;
-  const { verb, key, masked } = event;
+function row(console: Console, events: Revision, at: number): TemplateResult {
+  const { now, currentUser } = console;
+  const [first] = events;
+  const isSingle = events.length === 1;
+  const verb = events.every((one) => one.verb === first.verb) ? first.verb : 'changed';
+  const undoable = events.filter(({ canUndo, key }) => canUndo && textFromBytes(key) !== undefined);
+  const undo = undoable.every(({ key }) => currentUser.mayWrite(key)) ? undoable[0] : undefined;
+  const name = isSingle ? nameOf(console, first) : keyCount(console, events);
+  return html`
+    <li class="${verb} ${isSingle ? '' : 'several'}">
+      ${isSingle ? keyChange(console, first, at === 0 ? 0 : -1) : html`<strong data-row tabindex=${at === 0 ? 0 : -1}>${name}</strong>${keyList(console, events)}`}
+      <span class="change"><span class="verb">${verb}</span> ${writeInfo(first, now)}</span>
+      ${undo ? html`<button class="plain undo" aria-label="Undo this change to ${name}" @click=${() => startUndo(console, undo)}>${icon('undo')}Undo…</button>` : nothing}
+    </li>`;
+}
+
+function keyCount({ recent: { log, hasOlder } }: Console, events: Revision): string {
+  const isOldest = log.events.at(-1)?.modRevision === events[0].modRevision;
+  return `${events.length}${isOldest && (hasOlder || log.isFull) ? ' or more' : ''} keys`;
+}
+
+function keyList(console: Console, events: Revision): TemplateResult {
+  const lines = events.map(
+    (one, at) =>
+      html`<div class="line">${keyChange(console, one, at < keysShown ? -1 : undefined)}</div>`,
+  );
+  const rest = lines.splice(keysShown);
+  return html`<div>${lines}${rest.length === 0 ? nothing : html`<details><summary>${rest.length} more</summary>${rest}</details>`}</div>`;
+}
+
+function nameOf({ address }: Console, { key }: LoggedEvent): string {
+  return keyText((key.slice(address.folder.length) || key) as ByteString);
+}
+
+/** @param tabIndex undefined for a collapsible line, which the arrow keys skip. */
+function keyChange(
+  console: Console,
+  event: LoggedEvent,
+  tabIndex: number | undefined,
+): TemplateResult {
+  const { address, keys } = console;
+  const { key, masked } = event;
   const [before, after] = masked && !keys.showsSecrets ? masked : [event.before, event.after];
-  const canUndo = event.canUndo && currentUser.mayWrite(key) && textFromBytes(key) !== undefined;
   const target = address.view === 'keys' ? { ...address, key } : keyAddress(key, address.internal);
-  const name = keyText((key.slice(address.folder.length) || key) as ByteString);
   const value = (text: string) => (text === '' ? 'empty' : text);
   return html`
-    <li class=${verb}>
-      <a class="name" href=${fragmentOf(target)} data-row tabindex=${at === 0 ? 0 : -1} title=${keyText(key)}>${truncateStart(name)}</a>
-      <span class="values">
-        ${before === undefined ? nothing : html`<del class="cut">${value(before)}</del>`}
-        ${before === undefined || after === undefined ? nothing : html`<span class="quiet" aria-hidden="true">→</span>`}
-        ${after === undefined ? nothing : html`<ins class="cut">${value(after)}</ins>`}
-      </span>
-      <span class="change"><span class="verb">${verb}</span> ${writeInfo(event, now)}</span>
-      ${canUndo ? html`<button class="plain undo" aria-label="Undo this change to ${name}" @click=${() => startUndo(console, event)}>${icon('undo')}Undo…</button>` : nothing}
-    </li>`;
+    <a class="name" href=${fragmentOf(target)} ?data-row=${tabIndex !== undefined} tabindex=${tabIndex ?? nothing} title=${keyText(key)}>${truncateStart(nameOf(console, event))}</a>
+    <span class="values">
+      ${before === undefined ? nothing : html`<del class="cut">${value(before)}</del>`}
+      ${before === undefined || after === undefined ? nothing : html`<span class="quiet" aria-hidden="true">→</span>`}
+      ${after === undefined ? nothing : html`<ins class="cut">${value(after)}</ins>`}
+    </span>`;
 }

@@ -17,14 +17,15 @@ export function jobsPanel(console: Console): TemplateResult {
   const { jobs, jobTotal, fault } = console.locks;
   const { name: chosen } = console.address;
   const more = jobTotal > locksShown ? `, ${countText(jobTotal - locksShown)} not shown` : '';
+  const isHidden = console.currentUser.isLimited && jobs?.length === 0;
   const isUnknown = chosen !== undefined && jobs?.every(({ name }) => name !== chosen) === true;
   return html`
     <section class="panel wide" aria-label="Jobs">
-      <div class="bar"><h2>Jobs <span class="quiet">${jobs === undefined ? 'Loading…' : `${countText(jobs.length)} scheduled${more}`}</span></h2></div>
+      <div class="bar"><h2>Jobs <span class="quiet">${jobs === undefined ? 'Loading…' : isHidden ? 'none visible to you' : `${countText(jobs.length)} scheduled${more}`}</span></h2></div>
       ${isUnknown ? html`<p class="notice">There is no job named ${nameText(chosen)}.</p>` : nothing}
       ${fault === undefined ? nothing : html`<p class="fault">${fault}</p>`}
       ${console.currentUser.isLimited ? html`<p class="quiet">Only the jobs you have permission to read are listed.</p>` : nothing}
-      ${jobs?.length === 0 ? html`<div class="empty">${emptyPage('jobs', 'There are no jobs.')}</div>` : nothing}
+      ${jobs?.length === 0 && !isHidden ? html`<div class="empty">${emptyPage('jobs', 'There are no jobs.')}</div>` : nothing}
       ${
         jobs?.length
           ? html`<table class="sheet jobs">

@@ -2,7 +2,15 @@ import type { ByteString } from '@lockstep/client/protocol';
 import { type Address, keyAddress, pathTo, viewAddress } from '../page/address.ts';
 import type { KeyFeed } from './key-feed.ts';
 import type { KeyIndex } from './key-index.ts';
-import { contentOf, idOf, isFolder, type Listing, type Row, Search } from './listing.ts';
+import {
+  contentOf,
+  flatContentOf,
+  idOf,
+  isFolder,
+  type Listing,
+  type Row,
+  Search,
+} from './listing.ts';
 
 /** How long rows stay in place after the pointer moves. */
 const freezeMs = 1_500;
@@ -21,6 +29,7 @@ export class KeyBrowser {
   #showsSecrets = false;
   /** By folder; the key `undefined` has the result of the search. */
   readonly #listings = new Map<ByteString | undefined, Listing>();
+  #flat: { readonly nested: Listing; readonly listing: Listing } | undefined;
   #listed: { readonly index: KeyIndex; readonly version: number } | undefined;
 
   /** The rows in their frozen order, and the listing that supplies their content. */
@@ -83,7 +92,12 @@ export class KeyBrowser {
   }
 
   get #current(): Listing {
-    return this.#listing(this.#search.isEmpty ? this.#address.folder : undefined);
+    if (!this.#search.isEmpty) return this.#listing(undefined);
+    const { folder, internal } = this.#address;
+    const nested = this.#listing(folder);
+    if (this.#flat?.nested !== nested)
+      this.#flat = { nested, listing: flatContentOf(this.feed.index, folder, nested, internal) };
+    return this.#flat.listing;
   }
 
   /**

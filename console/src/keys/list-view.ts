@@ -14,7 +14,7 @@ import { icon } from '../page/icons.ts';
 import { focus, isNarrow } from '../page/rendering.ts';
 import { checkbox, inputValueOf, readOnlyTag, toolButton, writeButton } from '../page/widgets.ts';
 import { startExport, startTransfer } from '../transfer/open-dialogs.ts';
-import { folderName } from './listing.ts';
+import { folderName, isFolder } from './listing.ts';
 import { openRow, table } from './table-view.ts';
 
 /** Shows the search field, the path of the folder with its actions, and the table. */
@@ -38,6 +38,7 @@ export function listPanel(console: Console): TemplateResult {
         ${search.isEmpty ? html`${path(console)}${schemaTag(console)}${mayWrite ? nothing : readOnlyTag()}${folder === undefined ? nothing : folderMenu(console, folder, mayWrite)}` : html`<h2>Results in ${feed.scope === '' ? 'all folders' : keyText(feed.scope)}</h2>`}
       </div>
       ${feed.fault === undefined ? nothing : html`<p class="fault">${feed.fault}</p>`}
+      ${subfolders(console)}
       ${table(console)}
       ${footer(console)}
     </section>`;
@@ -81,6 +82,16 @@ function path({ keys }: Console): TemplateResult {
   return html`<nav aria-label="Path"><ol class="path">${[emptyBytes, ...pathTo(folder)].map(step)}</ol></nav>`;
 }
 
+/** A small folder's table has no rows for subfolders, and narrow screens have no tree. */
+function subfolders({ keys }: Console): TemplateResult | typeof nothing {
+  if (!keys.search.isEmpty || keys.listing.rows.some(isFolder)) return nothing;
+  const folders = keys.contentOf(keys.address.folder).rows.filter(isFolder);
+  if (folders.length === 0) return nothing;
+  const link = ({ key }: { readonly key: ByteString }) =>
+    html`<a class="button plain" href=${fragmentOf(keys.folderAddress(key))}>${icon('folder')}${folderName(key)}</a>`;
+  return html`<nav class="subfolders" aria-label="Subfolders">${folders.map(link)}</nav>`;
+}
+
 /** Links to the innermost schema that applies to the folder. */
 function schemaTag({ keys: { address, feed } }: Console): TemplateResult | typeof nothing {
   const keyOf = (folder: ByteString) => (schemaKeyStart + folder) as ByteString;
@@ -114,11 +125,12 @@ function folderMenu(console: Console, from: string, mayWrite: boolean): Template
 function footer(console: Console): TemplateResult {
   const { address, listing, feed } = console.keys;
   const isReading = !feed.isLive && feed.fault === undefined;
+  const isUnreadable = listing.count === 0 && !console.currentUser.mayReadSome(address.folder);
   const label = `Show ${countOf(listing.internal, 'internal key')}`;
   const showInternal = (internal: boolean) => console.go({ ...address, internal });
   return html`
     <div class="footer">
-      <p id="key-count" role="status">${isReading ? 'Loading…' : countOf(listing.count, 'key')}</p>
+      <p id="key-count" role="status">${isReading ? 'Loading…' : isUnreadable ? 'No access' : countOf(listing.count, 'key')}</p>
       ${omissionNotes(console)}
       <a class="button bare changes" href=${fragmentOf(viewAddress('events'))}>Recent changes</a>
       <span title="Keys used by locks, leases and reboots">

@@ -67,6 +67,24 @@ export function contentOf(index: KeyIndex, folder: ByteString, withInternal: boo
   return { rows: [...folders, ...keys], count: count + keys.length, internal };
 }
 
+const flatKeysMax = 50;
+
+/** Lists a small folder's keys at every depth, so that no value is hidden in a subfolder. */
+export function flatContentOf(
+  index: KeyIndex,
+  folder: ByteString,
+  nested: Listing,
+  withInternal: boolean,
+): Listing {
+  if (folder === '' || nested.count > flatKeysMax || !nested.rows.some(isFolder)) return nested;
+  const start = index.indexFor(folder);
+  const rows = index.entries
+    .slice(start, start + nested.count + nested.internal)
+    .filter(({ key, isInternal }) => key.startsWith(folder) && (withInternal || !isInternal));
+  // Some subfolders may not be loaded.
+  return rows.length === nested.count ? { ...nested, rows } : nested;
+}
+
 /** Words that must all occur in a key or its value, in any order and case. `*` separates words, as a space does. */
 export class Search {
   readonly #words: readonly RegExp[];

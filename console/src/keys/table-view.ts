@@ -59,7 +59,7 @@ export function table(console: Console): TemplateResult {
     </div>`;
 }
 
-function emptyState({ keys: { search, address, listing } }: Console): TemplateResult {
+function emptyState({ keys: { search, address, listing }, currentUser }: Console): TemplateResult {
   const lines = (what: string, advice: string) =>
     html`<p><strong>${what}</strong></p><p>${advice}</p>`;
   const content = !search.isEmpty
@@ -67,12 +67,14 @@ function emptyState({ keys: { search, address, listing } }: Console): TemplateRe
         `No key or value contains “${address.search.trim()}”.`,
         'Each word can appear anywhere in a key or its value.',
       )
-    : address.folder === ''
-      ? emptyPage('keys', 'There are no keys yet.')
-      : lines(
-          'This folder is empty.',
-          'Create a key, or import a JSON, YAML or .env file. To bring back deleted keys, open the Folder menu and select Restore.',
-        );
+    : !currentUser.mayReadSome(address.folder)
+      ? lines('You do not have permission to read this folder.', 'Ask an administrator for access.')
+      : address.folder === '' && !currentUser.isLimited
+        ? emptyPage('keys', 'There are no keys yet.')
+        : lines(
+            'This folder is empty.',
+            'Create a key, or import a JSON, YAML or .env file. To bring back deleted keys, open the Folder menu and select Restore.',
+          );
   const hidden = `${countOf(listing.internal, 'internal key')} (for locks, leases or reboots) ${listing.internal === 1 ? 'is' : 'are'} hidden.`;
   return html`<div class="empty" role="row"><div role="gridcell">
     ${listing.internal > 0 ? html`<p>${hidden}</p>` : content}
@@ -94,7 +96,7 @@ function tableRow(console: Console, row: Row, at: number): TemplateResult {
       aria-selected=${!isFolder(row) && open?.key === row.key} @mousedown=${keepFocus} @click=${choose}>
       <span class="name" role="gridcell">
         ${icon(isFolder(row) ? 'folder' : 'key')}
-        <a href=${fragmentOf(keys.addressOf(row))} tabindex="-1" title=${keyText(row.key)}>${truncateStart(nameOf(row, keys.search))}</a>
+        <a href=${fragmentOf(keys.addressOf(row))} tabindex="-1" title=${keyText(row.key)}>${truncateStart(nameOf(row, keys.search, keys.address.folder))}</a>
         ${mayWrite ? nothing : html`<span class="locked" role="img" aria-label="read-only" title=${readOnlyText}>${icon('lock')}</span>`}
       </span>
       <span class="content" role="gridcell">${isFolder(row) ? countOf(row.count, 'key') : valueCell(console, row)}</span>
@@ -111,11 +113,13 @@ function keepFocus(event: Event): void {
   document.getElementById('key-rows')?.focus({ preventScroll: true });
 }
 
-function nameOf(row: Row, search: Search): unknown {
+function nameOf(row: Row, search: Search, shown: ByteString): unknown {
   if (isFolder(row)) return folderName(row.key);
   const folder = folderOf(row.key);
   const last = keyText(row.key.slice(folder.length) as ByteString);
-  if (search.isEmpty) return last || row.name;
+  if (search.isEmpty && folder === shown) return last || row.name;
+  if (search.isEmpty)
+    return html`<span class="quiet">${keyText(folder.slice(shown.length) as ByteString)}</span>${last}`;
   const end = row.name.lastIndexOf('/') + 1;
   let at = 0;
   return search.split(row.name).map((part, index) => {
@@ -192,7 +196,7 @@ function onKey(event: KeyboardEvent, console: Console): void {
     activate(
       console,
       box,
-      keys.listing.rows.findIndex(({ key }) => key === folder),
+      keys.listing.rows.findIndex(({ key }) => key.startsWith(folder)),
     );
   } else return;
   event.preventDefault();

@@ -21,17 +21,18 @@ export function locksPanel(console: Console): TemplateResult {
   const used = locks?.filter(
     ({ state }) => !state || state.holders.length + state.waiting.length > 0,
   );
+  const isHidden = console.currentUser.isLimited && used?.length === 0;
   const isFree = chosen !== undefined && used?.every(({ name }) => name !== chosen) === true;
   return html`
     <section class="panel wide" aria-label="Locks">
       <div class="bar">
-        <h2>Locks and elections <span class="quiet">${locks === undefined ? 'Loading…' : `${countText(total)} in use${more}`}</span></h2>
+        <h2>Locks and elections <span class="quiet">${locks === undefined ? 'Loading…' : isHidden ? 'none visible to you' : `${countText(total)} in use${more}`}</span></h2>
         <a class="button plain" href=${fragmentOf(viewAddress('leases'))}>Leases</a>
       </div>
       ${isFree ? noHolder(console, chosen) : nothing}
       ${fault === undefined ? nothing : html`<p class="fault">${fault}</p>`}
       ${console.currentUser.isLimited ? html`<p class="quiet">Only the locks you have permission to read are listed.</p>` : nothing}
-      ${used?.length === 0 ? html`<div class="empty">${emptyPage('locks', 'There are no active locks or elections.')}</div>` : nothing}
+      ${used?.length === 0 && !isHidden ? html`<div class="empty">${emptyPage('locks', 'There are no active locks or elections.')}</div>` : nothing}
       ${
         used?.length
           ? html`<table class="sheet locks">

@@ -1,6 +1,8 @@
 import { Auth, type Client, type Permission, UnauthenticatedError } from '@lockstep/client';
+import { reservedStart } from '@lockstep/client/internal';
 import { type ByteString, emptyBytes } from '@lockstep/client/protocol';
 import { after, type KeyRange, partsIn, rangeOf } from '../keys/key-range.ts';
+import { folderOf } from '../page/address.ts';
 import { bytesOf } from '../page/format.ts';
 
 /** The current user and its permissions. Must be refreshed regularly, because permissions can change. */
@@ -42,6 +44,19 @@ export class CurrentUser {
   rangesIn(prefix: ByteString): readonly KeyRange[] {
     const parts = partsIn(this.#readable, rangeOf(prefix));
     return parts.length === 0 ? [rangeOf(prefix)] : parts;
+  }
+
+  /** Returns whether the user may read at least one key with a prefix, as far as is known. */
+  mayReadSome(prefix: ByteString): boolean {
+    return this.#writable === undefined || partsIn(this.#readable, rangeOf(prefix)).length > 0;
+  }
+
+  /** A limited user's first writable folder, or else the first readable one. */
+  get homeFolder(): ByteString | undefined {
+    const folders = (this.isLimited ? this.rangesIn(emptyBytes) : [])
+      .filter(({ from, to }) => to === rangeOf(from).to && !from.startsWith(reservedStart))
+      .map(({ from }) => folderOf(from));
+    return folders.find((one) => this.mayWriteSome(one)) ?? folders[0];
   }
 
   mayWrite(key: ByteString): boolean {

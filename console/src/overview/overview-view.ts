@@ -87,11 +87,22 @@ function concernRow(console: Console, concern: Concern): TemplateResult {
     </li>`;
 }
 
-function tiles({ cluster, fleet, locks, keys, isChecking }: Console): TemplateResult[] {
-  const tile = (view: View, name: string, count: number | undefined, detail: string) => html`
+function tiles({
+  cluster,
+  fleet,
+  locks,
+  keys,
+  isChecking,
+  currentUser,
+}: Console): TemplateResult[] {
+  const seesAll = !currentUser.isLimited && currentUser.mayReadSome(emptyBytes);
+  const tile = (view: View, name: string, count: number | undefined, detail: string) => {
+    const isHidden = count === 0 && !seesAll;
+    return html`
     <li><a class="tile" href=${fragmentOf(viewAddress(view))}>
-      <span class="quiet">${name}</span><strong>${count === undefined ? '–' : countText(count)}</strong><span class="quiet">${count ? detail : nothing}</span>
+      <span class="quiet">${name}</span><strong>${count === undefined || isHidden ? '–' : countText(count)}</strong><span class="quiet">${isHidden ? 'none visible to you' : count ? detail : nothing}</span>
     </a></li>`;
+  };
   const { hosts = [] } = fleet?.picture?.status ?? {};
   const due = hosts.filter(({ state }) => state !== 'idle' && state !== 'done').length;
   const waiting = (locks.locks ?? []).flatMap(({ kind, state }) =>

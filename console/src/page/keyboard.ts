@@ -4,16 +4,25 @@ import { focus, isNarrow } from './rendering.ts';
 
 /** Handles keyboard shortcuts of the page. The grids and lists handle other keys themselves. */
 export function handleKeys(event: KeyboardEvent, console: Console): void {
-  if (event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey) return;
+  if (event.defaultPrevented || event.altKey) return;
   if (console.dialog !== undefined) return;
   const at = event.target instanceof HTMLElement ? event.target : undefined;
-  if (event.key === '/' && !isTyping(at)) {
+  if (event.ctrlKey || event.metaKey) {
+    if (!isTyping(at)) undoOnCtrlZ(event, console);
+  } else if (event.key === '/' && !isTyping(at)) {
     event.preventDefault();
     focusSearch(console);
   } else if (event.key === 'Escape') closeInnermost(at, console);
   else if (event.key === 'ArrowDown' || event.key === 'ArrowUp') {
     if (moveInRows(at, event.key === 'ArrowDown' ? 1 : -1)) event.preventDefault();
   }
+}
+
+function undoOnCtrlZ(event: KeyboardEvent, { toast }: Console): void {
+  const undo = toast.message?.undo;
+  if (event.key.toLowerCase() !== 'z' || event.shiftKey || undo === undefined) return;
+  event.preventDefault();
+  undo();
 }
 
 function isTyping(at: HTMLElement | undefined): boolean {

@@ -121,6 +121,8 @@ function header(console: Console): TemplateResult {
   const concerns = mustLogIn ? [] : concernsOf(console);
   const count = html`<span class="count ${concerns[0]?.level}">${countText(concerns.length)}<span class="hidden"> need attention</span></span>`;
   const { showsSecrets } = console.keys;
+  const hasTab = (view: View) =>
+    !(view in tabOf) && (view !== 'fleet' || console.mayReadFleet || console.view === view);
   const link = (view: View) => {
     const isCurrent = console.view === view;
     // From another view, the link returns to the place that the user has left.
@@ -131,7 +133,7 @@ function header(console: Console): TemplateResult {
   return html`
     <header class=${clusterLabel === undefined ? nothing : 'labelled'}>
       <h1><img src="console.svg" alt="" width="22" height="22"><span class="product">Lockstep</span>${clusterTag()}</h1>
-      <nav class="views" aria-label="Views">${views.filter((view) => !(view in tabOf)).map(link)}</nav>
+      <nav class="views" aria-label="Views">${views.filter(hasTab).map(link)}</nav>
       ${connection(console)}
       ${
         mustLogIn
@@ -171,7 +173,7 @@ function toast({ toast }: Console): TemplateResult {
     html`
       <div class="toast ${message.isFault ? 'bad' : ''}">
         <p>${message.text}</p>
-        ${message.undo && html`<button @click=${message.undo}>${icon('undo')}Undo</button>`}
+        ${message.undo && html`<button aria-keyshortcuts="Control+Z Meta+Z" @click=${message.undo}>${icon('undo')}Undo<kbd aria-hidden="true">Ctrl Z</kbd></button>`}
         ${toolButton('close', 'Dismiss', () => toast.show(undefined), 'bare')}
       </div>`;
   return html`<div id="toast" role="status">${shown}</div>`;

@@ -273,7 +273,7 @@ async function write(console: Console, transfer: Transfer): Promise<void> {
     showTransfer(console, { kind: 'undo', comparison: outcome.undo });
   };
   console.toast.show({
-    text: `${countOf(outcome.count, 'key')} ${job.kind === 'delete' ? 'deleted' : 'changed'}.`,
+    text: `${countOf(outcome.count, 'key')} ${outcome.verb}.`,
     undo,
   });
   if (job.kind === 'undo' || job.kind === 'revert') return;

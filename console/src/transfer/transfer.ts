@@ -33,6 +33,7 @@ export interface Plan extends KeyPlan {
 
 export interface TransferResult {
   readonly count: number;
+  readonly verb: 'deleted' | 'changed';
   readonly undo: Comparison;
 }
 
@@ -161,8 +162,10 @@ export class Transfer {
       const count =
         changes.filter((change) => !isShapeChange(change)).length +
         this.#plan.retyped.filter(({ keepsText }) => keepsText).length;
+      const deleted = changes.filter((one) => one.type === 'delete' && !isShapeChange(one)).length;
       return {
         count,
+        verb: count > 0 && deleted === count ? 'deleted' : 'changed',
         undo: undoComparison(this.#client, comparison, changes, writing.revisions),
       };
     } catch (error) {

@@ -21,15 +21,21 @@ describe('finding keys in the console', { skip: noBrowser }, () => {
   const fragment = (page: Page) => page.evaluate(() => location.hash);
   const focused = (page: Page) => page.evaluate(() => document.activeElement?.id);
 
-  test('shows folders with their counts, a path to click, and the end of a long key', async (t) => {
+  test("shows a small folder's values, a large one's subfolders, a path to click, and the end of a long key", async (t) => {
     const long = `${'very-long-'.repeat(20)}pool`;
     await suite.put({ 'tree/a/x': '1', 'tree/a/y/z': '2', 'tree/b': '3', [`tree/a/${long}`]: '4' });
     const page = await suite.open(t, 'keys');
     await row(page, 'tree').click();
-    await shows(page.locator('.canvas .row'), [/^a 3 keys just now/, /^b 3 just now/]);
+    const flat = [`a/${long}`, 'a/x', 'a/y/z', 'b'];
+    await shows(names(page), flat);
+    await suite.client.txn({
+      success: Array.from({ length: 47 }, (_, at) => op.put(`tree/a/more/${at}`, '')),
+    });
+    await shows(page.locator('.canvas .row'), [/^a 50 keys just now/, /^b 3 just now/]);
+    await suite.client.delete({ prefix: 'tree/a/more/' });
     const tree = page.getByRole('navigation', { name: 'Folders' });
     await tree.getByRole('link', { name: 'a 3' }).click();
-    await shows(names(page), ['y', long, 'x']);
+    await shows(names(page), [long, 'x', 'y/z']);
     const [isStartSeen, isEndSeen] = await row(page, long).evaluate((link) => {
       const { left, right } = link.getBoundingClientRect();
       const text = link.querySelector('bdi')?.getBoundingClientRect();
@@ -40,7 +46,7 @@ describe('finding keys in the console', { skip: noBrowser }, () => {
       .getByRole('navigation', { name: 'Path' })
       .getByRole('link', { name: 'tree' })
       .click();
-    await shows(names(page), ['a', 'b']);
+    await shows(names(page), flat);
     await suite.client.put('tree/c', 'new');
     await suite.client.delete({ prefix: 'tree/a/' });
     await shows(names(page), ['b', 'c']);

@@ -70,6 +70,28 @@ describe('the console of a cluster with users', { skip: noBrowser }, () => {
     assert.match(await page.locator('.user').innerText(), /ada/);
   });
 
+  test('opens the folder of a limited user, who gets type warnings but no false counts', async (t) => {
+    await auth.addRole('web');
+    await auth.grantPermission('web', 'readwrite', { prefix: 'teams/web/' });
+    await auth.addUser('web', 'secret');
+    await auth.grantRole('web', 'web');
+    await root.put('teams/web/flags/beta', 'true');
+    t.after(() => root.delete({ prefix: 'teams/' }));
+    const page = await openPage(t, '');
+    await logIn(page, 'web', 'secret');
+    await row(page, 'flags/beta').click();
+    await button(page, 'Edit').click();
+    await replaceText(page, 'False');
+    await shows(page.locator('#type-change'), ['This changes the type from boolean to text.']);
+    await button(page, 'Cancel').click();
+    await page.getByRole('link', { name: 'Overview' }).click();
+    await shows(page.locator('.tile'), [
+      /^Keys 1/,
+      ...['Hosts', 'Locks', 'Jobs'].map((name) => `${name} – none visible to you`),
+      /^Members 1/,
+    ]);
+  });
+
   test("shows which actions the user's roles permit", async (t) => {
     const page = await openPage(t);
     await logIn(page, 'ada', 'a password of hers');
