@@ -105,7 +105,7 @@ export const modules: readonly ModuleRule[] = [
   {
     name: 'client/kv: option names',
     files: ['client/src/kv/option-names.ts'],
-    modules: ['client/options', 'client/calls', 'client/kv'],
+    modules: ['client/errors', 'client/options', 'client/calls', 'client/kv'],
     types: ['client/watch'],
   },
   ...layers.flatMap(rulesOf),

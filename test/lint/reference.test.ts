@@ -48,7 +48,7 @@ test('the reference lists deprecated exports separately, by name only', () => {
 
 test('the reference has the declaration of Redlock, marked as deprecated', () => {
   const text = pages.get('libraries/redis.md') ?? '';
-  assert.match(text, /### Redlock\n[^#]*\*\*Deprecated:\*\* Use `Mutex`.*\/locks/);
+  assert.match(text, /### Redlock\n((?!#).*\n)*\*\*Deprecated:\*\* Use `Mutex`.*\/locks/);
 });
 
 test('library pages have unique anchors and no unresolved typeof', () => {

@@ -1,7 +1,7 @@
 /** Decides where each name is documented, and links to it. */
 import { type Node, SyntaxKind } from 'typescript/unstable/ast';
 import { type Checker, type Symbol as Declared, SymbolFlags } from 'typescript/unstable/sync';
-import { type DeclaredExport, originalOf } from '../released/surface/declarations.ts';
+import { type DeclaredExport, nodesOf, originalOf } from '../released/surface/declarations.ts';
 import { code } from './markdown.ts';
 
 export type Documented = Pick<DeclaredExport, 'name' | 'symbol' | 'isValue'>;
@@ -17,9 +17,14 @@ export function anchorOf(heading: string): string {
     .replaceAll(' ', '-');
 }
 
-/** Anchors ignore case, so `Compare` needs a different heading from `compare`. */
+/** Anchors ignore case and dots, so `Compare` clashes with `compare`, and `AuthStatus` with `Auth.status`. */
 export function headingOf({ name }: Documented, neighbors: readonly Documented[]): string {
-  const clashes = neighbors.some((one) => one.name > name && anchorOf(one.name) === anchorOf(name));
+  const clashes = neighbors.some((one) => {
+    if (anchorOf(one.name) === anchorOf(name)) return one.name > name;
+    if (!name.startsWith(one.name)) return false;
+    const method = new RegExp(`^ +${name.slice(one.name.length)}[(<]`, 'im');
+    return nodesOf(one.symbol).some((node) => method.test(node.getText()));
+  });
   return clashes ? `${name} (type)` : name;
 }
 

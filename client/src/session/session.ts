@@ -108,7 +108,7 @@ const checkMsMax = 1_000;
  * A session cannot stop code that ignores `lost`. If a write must not happen without the lease,
  * make it conditional on a key attached to the lease.
  * @example
- * import { Client, Session } from 'lockstep';
+ * import { Client, Session } from 'lockstep/client';
  *
  * const client = Client.fromEnv();
  * const session = await Session.open(client, { ttl: 10 });

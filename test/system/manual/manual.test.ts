@@ -57,6 +57,7 @@ for (const { page, blocks } of pages) {
     await shell.serve('lockstep serve --data-dir ../member');
     mkdirSync(join(shell.folder, 'node_modules'));
     symlinkSync(root, join(shell.folder, 'node_modules/lockstep'));
+    symlinkSync(join(root, 'node_modules/zod'), join(shell.folder, 'node_modules/zod'));
     for (const { language, code, output } of blocks) {
       if (language === 'ts') assertShown(await runProgram(shell, code, output), output);
       else if (runsUntilStopped.test(code.trim())) await runAndStop(shell, code.trim(), output);
