@@ -75,7 +75,7 @@ test('wrong commands in pages and messages are found', async () => {
 });
 
 test('help text may omit arguments, but messages may not', async () => {
-  const source = `verb({\n  description: 'See "lockstep get".',\n  run: () => warn('run "lockstep del"'),\n});`;
+  const source = `defineCommand({\n  description: 'See "lockstep get".',\n  run: () => warn('run "lockstep del"'),\n});`;
   const faults = await faultsOf(commandsInSource('a.ts', source));
   assert.deepEqual(
     faults.map((fault) => fault.split(': ')[1]),

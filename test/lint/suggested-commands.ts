@@ -42,7 +42,7 @@ export function commandsInSource(file: string, source: string): Suggestion[] {
       kind,
     }));
   if (/\/(help\/|program\.ts)/.test(file)) return inText(text, 'mention');
-  if (!text.includes('verb({')) return inText(text, 'message');
+  if (!text.includes('defineCommand({')) return inText(text, 'message');
   return [
     ...inText(text.match(helpOfCommand)?.join('\n') ?? '', 'mention'),
     ...inText(text.replace(helpOfCommand, ''), 'message'),
