@@ -137,10 +137,6 @@ export class Console {
     return this.#fleet;
   }
 
-  get mayReadFleet(): boolean {
-    return this.currentUser.mayReadSome(fleetRoot);
-  }
-
   get fleetFault(): string | undefined {
     return this.#needsFleet ? fleetBoard.fault : undefined;
   }
@@ -357,7 +353,8 @@ export class Console {
   /** The overview is for operators. A link to a specific page still opens that page. */
   #openHomeFolder(): void {
     const folder = this.currentUser.homeFolder;
-    if (location.hash !== '' || this.mayReadFleet || this.#closing.signal.aborted) return;
+    const isOperator = this.currentUser.mayReadSome(fleetRoot);
+    if (location.hash !== '' || isOperator || this.#closing.signal.aborted) return;
     if (folder !== undefined) this.go(this.keys.folderAddress(folder), 'replace');
   }
 

@@ -91,6 +91,11 @@ export class KeyBrowser {
     return this.#frozen.shown;
   }
 
+  /** True if the table lists the keys of subfolders instead of the subfolders themselves. */
+  get isFlat(): boolean {
+    return this.#search.isEmpty && this.#current !== this.#listing(this.#address.folder);
+  }
+
   get #current(): Listing {
     if (!this.#search.isEmpty) return this.#listing(undefined);
     const { folder, internal } = this.#address;

@@ -84,9 +84,8 @@ function path({ keys }: Console): TemplateResult {
 
 /** A small folder's table has no rows for subfolders, and narrow screens have no tree. */
 function subfolders({ keys }: Console): TemplateResult | typeof nothing {
-  if (!keys.search.isEmpty || keys.listing.rows.some(isFolder)) return nothing;
+  if (!keys.isFlat) return nothing;
   const folders = keys.contentOf(keys.address.folder).rows.filter(isFolder);
-  if (folders.length === 0) return nothing;
   const link = ({ key }: { readonly key: ByteString }) =>
     html`<a class="button plain" href=${fragmentOf(keys.folderAddress(key))}>${icon('folder')}${folderName(key)}</a>`;
   return html`<nav class="subfolders" aria-label="Subfolders">${folders.map(link)}</nav>`;
@@ -150,7 +149,7 @@ function omissionNotes(console: Console): TemplateResult {
   const narrower = prefix && fragmentOf({ ...address, folder: folderOf(prefix), prefix });
   return html`
     <p class="gaps">
-      ${console.currentUser.isLimited ? 'Only the keys you have permission to read are listed.' : nothing}
+      ${console.currentUser.isLimitedIn(search.isEmpty ? address.folder : emptyBytes) ? 'Only the keys you have permission to read are listed.' : nothing}
       ${more === 0 ? nothing : `${countText(more)} keys are not loaded. Open a folder or type a key prefix to see them.`}
       ${search.isEmpty || withoutValue === 0 ? nothing : `The search skipped ${countOf(withoutValue, 'value')} because there is too much data to load.`}
       ${feed.isPartial && !search.isEmpty && prefix ? html`<a href=${narrower}>Load the keys that start with ${keyText(prefix)}</a>` : nothing}

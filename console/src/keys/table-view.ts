@@ -41,7 +41,7 @@ export function table(console: Console): TemplateResult {
     drawNow();
   };
   return html`
-    <div id="key-rows" class="table ${keys.search.isEmpty ? '' : 'found'}" role="grid" tabindex="0" aria-label="Keys" aria-rowcount=${rows.length + 1}
+    <div id="key-rows" class="table ${!keys.search.isEmpty ? 'found' : keys.isFlat ? 'flat' : ''}" role="grid" tabindex="0" aria-label="Keys" aria-rowcount=${rows.length + 1}
       aria-activedescendant=${isDrawn ? `row-${keys.active}` : nothing} data-scroll-top=${keys.scrollTop}
       @pointermove=${() => keys.hold()} @pointerleave=${() => keys.release()} @scroll=${scrolled} @keydown=${(event: KeyboardEvent) => onKey(event, console)}>
       <div class="row head" role="row" aria-rowindex="1">

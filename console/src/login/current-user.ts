@@ -33,8 +33,13 @@ export class CurrentUser {
 
   /** False if the user may read all keys. */
   get isLimited(): boolean {
-    const all = rangeOf(emptyBytes);
-    return this.rangesIn(emptyBytes).some(({ from, to }) => from !== all.from || to !== all.to);
+    return this.isLimitedIn(emptyBytes);
+  }
+
+  /** Returns whether the user may read some, but not all, keys with a prefix. */
+  isLimitedIn(prefix: ByteString): boolean {
+    const all = rangeOf(prefix);
+    return this.rangesIn(prefix).some(({ from, to }) => from !== all.from || to !== all.to);
   }
 
   /**

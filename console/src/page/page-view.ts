@@ -121,8 +121,6 @@ function header(console: Console): TemplateResult {
   const concerns = mustLogIn ? [] : concernsOf(console);
   const count = html`<span class="count ${concerns[0]?.level}">${countText(concerns.length)}<span class="hidden"> need attention</span></span>`;
   const { showsSecrets } = console.keys;
-  const hasTab = (view: View) =>
-    !(view in tabOf) && (view !== 'fleet' || console.mayReadFleet || console.view === view);
   const link = (view: View) => {
     const isCurrent = console.view === view;
     // From another view, the link returns to the place that the user has left.
@@ -133,7 +131,7 @@ function header(console: Console): TemplateResult {
   return html`
     <header class=${clusterLabel === undefined ? nothing : 'labelled'}>
       <h1><img src="console.svg" alt="" width="22" height="22"><span class="product">Lockstep</span>${clusterTag()}</h1>
-      <nav class="views" aria-label="Views">${views.filter(hasTab).map(link)}</nav>
+      <nav class="views" aria-label="Views">${views.filter((view) => !(view in tabOf)).map(link)}</nav>
       ${connection(console)}
       ${
         mustLogIn

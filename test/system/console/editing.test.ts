@@ -213,7 +213,7 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     await button(page, 'Undo this change to c').nth(1).click();
     await page.getByText('these keys have been modified since that change: undo/c').waitFor();
     await button(dialog(page), 'Cancel').click();
-    await button(page, 'Undo this change to b').click();
+    await button(page, 'Undo this change to 2 keys').click();
     await shows(plan(page), ['change undo/a 2 1', 'delete undo/b 2']);
     await confirm(page, 'Undo');
     assert.deepEqual(await suite.values('undo/'), { a: '1', c: '3' });
@@ -448,7 +448,7 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
       .getByRole('navigation', { name: 'Path' })
       .getByRole('link', { name: 'move' })
       .click();
-    await row(page, 'new').waitFor();
+    await row(page, 'new/a').waitFor();
     await inFolderMenu(page, 'Delete folder…');
     await shows(plan(page), ['delete move/new/a 1']);
     await confirm(page, 'Delete');

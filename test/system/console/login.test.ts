@@ -143,8 +143,8 @@ describe('the console of a cluster with users', { skip: noBrowser }, () => {
     await shows(page.locator('.row[aria-selected="true"] .change'), [/ by ada$/]);
     await button(page, 'Close').click();
     await shows(page.locator('.log li', { hasText: 'beta' }).locator('.change'), [
-      by('ada'),
-      by('root'),
+      /^Changed (just now|\d min ago) by ada$/,
+      /^Created (just now|\d min ago) by root$/,
     ]);
   });
 

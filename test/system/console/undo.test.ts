@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { op } from '@lockstep/client';
 import { noBrowser } from '../../support/browser.ts';
-import { ConsoleSuite, shows } from '../support/console-page.ts';
+import { ConsoleSuite, confirm, shows } from '../support/console-page.ts';
 
 describe('undo in the console', { skip: noBrowser }, () => {
   const suite = new ConsoleSuite();
@@ -13,7 +13,7 @@ describe('undo in the console', { skip: noBrowser }, () => {
     const page = await suite.open(t, 'keys/app/');
     await shows(page.locator('.log li'), [/^5 keys db\/a a .* 2 more Created .* Undo…$/, /^kept/]);
     await page.getByRole('button', { name: 'Undo this change to 5 keys' }).click();
-    await page.getByRole('dialog').locator('[type=submit]').click();
+    await confirm(page, 'Undo');
     await page.getByText('5 keys deleted.').waitFor();
     assert.deepEqual(await suite.values('app/'), { kept: 'yes' });
   });
