@@ -278,7 +278,7 @@ test('LiveCache.open() rejects at its timeout, when its signal aborts, and for i
   await late;
   // JavaScript callers may pass anything; open() must reject instead of throwing.
   const bad = LiveCache.open(client, undefined as unknown as { prefix: string });
-  await assert.rejects(bad, TypeError);
+  await assert.rejects(bad, { name: 'InvalidError', message: /use a key, / });
   const aborted = LiveCache.open(client, { prefix: '' }, { signal: AbortSignal.abort('no') });
   await assert.rejects(aborted, (reason) => reason === 'no');
 });

@@ -410,7 +410,10 @@ test('a value that is neither a string nor a Uint8Array is rejected', async (t) 
   await client.put('a', 'kept');
   // JavaScript callers may pass these.
   for (const value of [5, { color: 'green' }, null, new Date()] as unknown as string[]) {
-    const refused = { name: 'InvalidError', message: /is not a string or Uint8Array$/ };
+    const refused = {
+      name: 'InvalidError',
+      message: /is not a string or Uint8Array; pass keys and values as in put/,
+    };
     await assert.rejects(client.put('a', value), refused);
     await assert.rejects(
       client.modify('a', () => value),

@@ -33,6 +33,8 @@ export interface FollowedFolders {
    * losing a permission must not change a value.
    */
   readonly hidden: readonly string[];
+  /** @deprecated Never set, because `cache` keeps these shapes. */
+  readonly formerShapes?: ReadonlyMap<string, KeyValue> | undefined;
 }
 
 /** @param options `withShapes` is false if no type matters. @throws InvalidError if the folders overlap; as {@link LiveCache.open}. */
@@ -101,7 +103,11 @@ class FolderWatch implements FollowedFolders {
 
   /** Polls only while the cache is up to date. A closed cache counts as stale. */
   #onChange(): void {
-    if (this.cache.isStale || this.#unwatched.size === 0) {
+    // On etcd, the root shape is hidden from almost everyone, and each poll would log a denial.
+    const needsPolling = [...this.#unwatched].some(
+      ([key, { kind }]) => key !== shapeName || kind !== 'hidden',
+    );
+    if (this.cache.isStale || !needsPolling) {
       this.#cancelRecheck?.();
       this.#cancelRecheck = undefined;
       return;

@@ -31,7 +31,8 @@ const namedFieldsMax = 10;
 
 export interface SpaceWatchOptions extends WatchOptions, DecodeOptions, LockFilterOption {}
 
-export interface SpaceWatchRequest extends SpaceWatchOptions {
+interface WatchedKeys {
+  readonly key?: string | undefined;
   readonly prefix?: string | undefined;
   readonly from?: string | undefined;
   readonly to?: string | undefined;
@@ -182,17 +183,18 @@ export class Space<Value> implements CacheOrigin<Entry<Value>> {
   }
 
   /** Watches one key or a range, and by default the whole space. */
-  watch(keys: string | SpaceRange, options?: SpaceWatchOptions): Watch<SpaceEvent<Value>>;
-  watch(request?: SpaceWatchRequest): Watch<SpaceEvent<Value>>;
   watch(
-    keys: string | SpaceWatchRequest = {},
+    keys:
+      | string
+      | (SpaceWatchOptions & {
+          readonly prefix?: string | undefined;
+          readonly from?: string | undefined;
+          readonly to?: string | undefined;
+        }) = {},
     given?: SpaceWatchOptions,
   ): Watch<SpaceEvent<Value>> {
     // An empty string has always selected the whole space.
-    const request: SpaceWatchRequest & { readonly key?: string | undefined } = watchRequest(
-      keys || {},
-      given,
-    );
+    const request: SpaceWatchOptions & WatchedKeys = watchRequest(keys || {}, given);
     const { key, prefix, from, to, onDecodeError, withoutLocks, ...options } = request;
     const bounded = from !== undefined || to !== undefined;
     if (prefix !== undefined && bounded) throw invalid('use either prefix, or from and to');

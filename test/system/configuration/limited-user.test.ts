@@ -49,7 +49,7 @@ async function withUsers(t, endpoints) {
 describe('at a member', () => {
   const member = new MemberWithCli();
 
-  test('[W-73] the user reads and writes the same types as root, and sees no other names', async (t) => {
+  test('[W-107] the user reads and writes the same types as root, and sees no other names', async (t) => {
     const warnings = warningsOf(t);
     const { root, team, load, exported, settled } = await withUsers(
       t,
