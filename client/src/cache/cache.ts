@@ -296,7 +296,8 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
   }
 
   /**
-   * @internal Applies watch events until the watch stops. Calls `synced` once the whole range has been
+   * @internal
+   * Applies watch events until the watch stops. Calls `synced` once the whole range has been
    * loaded. Never rejects.
    */
   async follow(synced: () => void): Promise<void> {
@@ -336,7 +337,8 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
   }
 
   /**
-   * @internal Called when the store rejects the watch. Returns true for the first rejection since the cache
+   * @internal
+   * Called when the store rejects the watch. Returns true for the first rejection since the cache
    * was last up to date.
    */
   refused(refusal: LockstepError): boolean {

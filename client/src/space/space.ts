@@ -183,16 +183,15 @@ export class Space<Value> implements CacheOrigin<Entry<Value>> {
   }
 
   /** Watches one key or a range, and by default the whole space. */
+  watch(keys: string | WatchedKeys, options?: SpaceWatchOptions): Watch<SpaceEvent<Value>>;
   watch(
-    keys:
-      | string
-      | (SpaceWatchOptions & {
-          readonly prefix?: string | undefined;
-          readonly from?: string | undefined;
-          readonly to?: string | undefined;
-        }) = {},
-    given?: SpaceWatchOptions,
-  ): Watch<SpaceEvent<Value>> {
+    request?: SpaceWatchOptions & {
+      readonly prefix?: string | undefined;
+      readonly from?: string | undefined;
+      readonly to?: string | undefined;
+    },
+  ): Watch<SpaceEvent<Value>>;
+  watch(keys: string | WatchedKeys = {}, given?: SpaceWatchOptions): Watch<SpaceEvent<Value>> {
     // An empty string has always selected the whole space.
     const request: SpaceWatchOptions & WatchedKeys = watchRequest(keys || {}, given);
     const { key, prefix, from, to, onDecodeError, withoutLocks, ...options } = request;
